@@ -15,6 +15,7 @@ pub mod endorsing;
 pub mod intake;
 pub mod inventory;
 mod node;
+pub mod reads;
 pub mod stores;
 
 pub use self::node::LocalNode;

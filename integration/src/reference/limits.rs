@@ -26,7 +26,7 @@ const PARTS: [(&str, &str, &[&str]); 8] = [
     (
         "API",
         "actors/wire/src/limits.rs",
-        &["actors/wire/", "actors/api/", "actors/services/src/logins/"],
+        &["actors/wire/", "actors/api/", "actors/logic/src/reads/", "actors/services/src/logins/"],
     ),
     (
         "Node",

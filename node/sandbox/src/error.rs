@@ -3,11 +3,13 @@
 use minidlt_logic::{
     admission::CheckError,
     books::BookError,
+    reads,
     stores::{ReadError, StoreError, VaultError},
 };
 use minidlt_protocol::{
     private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
 };
+use minidlt_wire::ProblemKind;
 
 pub type Result<T> = std::result::Result<T, Error>;
 
@@ -42,6 +44,18 @@ impl From<CheckError> for Error {
         match error {
             CheckError::Refused(refusal) => refusal.into(),
             CheckError::Ledger(error) => error.into(),
+        }
+    }
+}
+
+impl From<reads::Error> for Error {
+    fn from(error: reads::Error) -> Self {
+        match error {
+            reads::Error::Problem(problem) if !problem.is(ProblemKind::Internal) => {
+                let kind = problem.kind().into();
+                Self::Refusal(Objection { kind, detail: problem.detail, errors: problem.errors })
+            }
+            failure => Self::fault(failure),
         }
     }
 }

@@ -269,5 +269,5 @@ fn height_of(state: &State, at: &str) -> Result<Height, Problem> {
         return height.ok_or_else(|| Problem::not_found(format!("no block has the hash {hash}")));
     }
     let expected = "a height, a block's hash or 'latest' is expected";
-    at.parse().map(Height::new).map_err(|_| wrong("at", at, expected))
+    at.parse().map(Height::new).map_err(|_| wrong("at", at, expected).into())
 }

@@ -1,22 +1,13 @@
-//! The causes of missing private records, and the write-off of lost ones.
-//!
-//! A *gap* is a private record that could change an answer, but whose content this node lacks. An
-//! admin *writes off* a record to accept its loss, for one organisation and at this node only. A
-//! *secret* is the private record with which a set of holders hides the keys of a type's records.
+//! The write-off of lost private records: an admin accepts their loss, for one organisation and at
+//! this node only.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_logic::stores::VaultNotes as _;
-use minidlt_protocol::{
-    detail::ErrorDetail,
-    inventory::NAMED_GAPS,
-    private::PrivateRefused,
-    registry::Role,
-    types::{Hash, Name},
-};
+use minidlt_logic::reads::gaps::may_write_off;
+use minidlt_protocol::{inventory::NAMED_GAPS, registry::Role, types::Hash};
 use minidlt_services::private_records::Access;
 use minidlt_storage::{
     ledger::reader::CommittedPrivate,
-    vault::{ARRIVAL_MILLIS, Loss, Visibility},
+    vault::{Loss, Visibility},
 };
 use minidlt_wire::WriteOff;
 
@@ -25,45 +16,6 @@ use crate::{
     State,
     server::{audit, auth::By, body, json::encode, problem::Problem, turns::in_turn},
 };
-
-fn detail(id: &Hash, message: &str) -> ErrorDetail {
-    ErrorDetail::new(PrivateRefused::NotHere.kind(), &message).with("private_id", id)
-}
-
-/// Describes a missing private content that a request of the organisation `own` needs, and the
-/// remedy. Returns `None` if the content is probably about to arrive.
-pub fn explain(state: &State, id: &Hash, own: &Name) -> Result<Option<ErrorDetail>, Problem> {
-    let ledger = &state.api.ledger;
-    let Some(CommittedPrivate { transaction, record, .. }) = ledger.private_record(id)? else {
-        return Ok(None);
-    };
-    let Some(located) = ledger.locate(&transaction)? else { return Ok(None) };
-
-    if state.api.members.ledger_clock().now
-        < ledger.moment(located.height)?.created.plus_millis(ARRIVAL_MILLIS)
-    {
-        return Ok(None);
-    }
-
-    let holders = record.holders.iter().map(Name::as_str).collect::<Vec<_>>().join(", ");
-    let message = if record.is_secret() {
-        format!(
-            "this node lacks the secret {id} of {holders}; try again when one of their nodes has \
-             provided it. If all have lost it, their new records need a type with another name"
-        )
-    } else if state.api.vault.is_written_off(id, own)? {
-        format!(
-            "it needs the private record {id} of {holders}, which is written off; a new record \
-             needs another key"
-        )
-    } else {
-        format!(
-            "this node lacks the private record {id} of {holders}, which is needed or may have \
-             this key; try again when it has arrived. If it is lost, see minidlt private write-off"
-        )
-    };
-    Ok(Some(detail(id, &message)))
-}
 
 /// Writes off private records for the admin's organisation. Answers with the ids for which
 /// something was in fact missing.
@@ -117,9 +69,7 @@ fn losses(state: &State, access: &Access, id: &Hash) -> Result<Vec<Loss>, Proble
         return if documents.is_empty() { Err(unknown()) } else { Ok(documents) };
     };
 
-    let is_host = *view.organisation == api.me.organisation
-        && api.vault.recipients(id, &record)?.iter().any(|recipient| api.serves(recipient));
-    if !is_host && !view.receives(id, &record)? {
+    if !may_write_off(&state.private.node(), view.organisation, id, &record)? {
         return Err(unknown());
     }
 

@@ -127,7 +127,7 @@ fn cursor(query: &InventoryQuery) -> Result<Option<ContentId>, Problem> {
     text.split_once('.')
         .and_then(parse)
         .map(Some)
-        .ok_or_else(|| wrong("after", text, "give `next` of the previous page"))
+        .ok_or_else(|| wrong("after", text, "give `next` of the previous page").into())
 }
 
 fn page(

@@ -28,6 +28,7 @@ mod private_books;
 mod proposals;
 mod purges;
 mod query;
+mod reader;
 mod records;
 mod registry;
 mod search;

@@ -321,7 +321,7 @@ fn read_keys(change: &mut Value) -> Result<(), Problem> {
 
 /// Parses evidence. The caller may give the two statements in any order.
 fn evidence_of(asked: Value) -> Result<Evidence, Problem> {
-    member("evidence", &asked).map(Evidence::ordered)
+    Ok(member("evidence", &asked).map(Evidence::ordered)?)
 }
 
 fn no_more(members: &Map<String, Value>) -> Result<(), Problem> {

@@ -1,22 +1,18 @@
 //! A private book as one caller may read it: the node's own copy, once that has followed the
 //! ledger.
-//!
-//! The book's keeper accepts or rejects transactions in *decisions*. An *extract* is a private
-//! content that says what one decision does to one organisation's accounts. Accounts are *blocked*
-//! from the first extract that this node lacks. In a *restatement*, an admin of the keeper supplies
-//! extracts to make up for lost data.
 
-use std::{cell::RefCell, collections::BTreeMap, time::Duration};
+use std::{ops::Deref, time::Duration};
 
 use actix_web::web;
-use minidlt_logic::stores::BookStore as _;
+use minidlt_logic::{
+    reads::private_books::{KnownAccounts, behind, not_followed},
+    stores::BookStore as _,
+};
 use minidlt_protocol::{
-    bookkeeping::{BlockedAccounts, BookAudit, BookView, Bookkeeping, Difference},
-    books::{Balance, BalanceId, BookTable, OUTSTANDING},
+    bookkeeping::{BookAudit, BookView, Bookkeeping},
     decision::KeeperEntry,
-    keyed::Moment,
     state::StateError,
-    types::{Height, Identity, Name},
+    types::{Identity, Name},
 };
 use minidlt_services::{
     messages::network::Peer,
@@ -34,14 +30,18 @@ const REBUILDING: &str = "this node is rebuilding its private books";
 
 /// The right to read a private book at this node.
 pub struct BookAccess {
-    pub keeper: Name,
-    pub view: BookView,
+    accounts: KnownAccounts,
     pub records: Access,
-    book: Name,
-    blocked: Vec<BlockedAccounts>,
-    false_restatements: BTreeMap<Name, Difference>,
     /// The generation of the node's books before they were read. A rebuild changes it.
     generation: u64,
+}
+
+impl Deref for BookAccess {
+    type Target = KnownAccounts;
+
+    fn deref(&self) -> &KnownAccounts {
+        &self.accounts
+    }
 }
 
 impl BookAccess {
@@ -65,54 +65,9 @@ impl BookAccess {
         let node = state.clone();
         let name = book.clone();
         let own = caller.organisation.clone();
-        let look = move |books: &Bookkeeping<'_>| {
-            Ok((view_of(books, &own, &name)?, books.false_restatements(&name)?))
-        };
-        let ((view, blocked), false_restatements) = blocking(move || read(&node, look)).await?;
-
-        Ok(Some(Self {
-            keeper,
-            view,
-            records,
-            book: book.clone(),
-            blocked,
-            false_restatements,
-            generation,
-        }))
-    }
-
-    /// Fails if the accounts of `organisation` are blocked as of `height`, or if their restatement
-    /// contradicts this node's records. `None` means all organisations, or the present.
-    pub fn check_known(
-        &self,
-        organisation: Option<&Name>,
-        height: Option<Height>,
-    ) -> Result<(), Problem> {
-        let Self { book, keeper, blocked, .. } = self;
-        let is_asked = |restated: &Name| {
-            organisation.map_or(self.view.includes(restated), |name| name == restated)
-        };
-        if let Some((restated, Difference { height, .. })) =
-            self.false_restatements.iter().find(|(name, _)| is_asked(name))
-        {
-            return Err(Problem::not_ready(format!(
-                "in book '{book}', the restatement of {restated} in block {height} contradicts \
-                 this node's records; have {keeper} correct it with minidlt book restate"
-            )));
-        }
-
-        let mut asked =
-            blocked.iter().filter(|gap| organisation.is_none_or(|name| *name == gap.organisation));
-        let Some(gap) = asked.find(|gap| height.is_none_or(|height| gap.height <= height)) else {
-            return Ok(());
-        };
-
-        let others =
-            if organisation.is_none() { "; meanwhile, ask for other accounts by name" } else { "" };
-        Err(Problem::not_ready(format!(
-            "in book '{book}', {gap}; {}{others}",
-            gap.remedy(book, keeper)
-        )))
+        let look = move |books: &Bookkeeping<'_>| KnownAccounts::read(books, &own, name, keeper);
+        let accounts = blocking(move || read(&node, look)).await?;
+        Ok(Some(Self { accounts, records, generation }))
     }
 
     /// Fails if the node has begun to rebuild its books since this access was granted. Anything
@@ -123,22 +78,6 @@ impl BookAccess {
         } else {
             Err(Problem::not_ready(REBUILDING))
         }
-    }
-
-    /// Fails if the caller may not see this balance, or if the node does not know it as of `height`
-    /// (`None` means now). Such an account must not look empty.
-    pub fn check(&self, id: &BalanceId, height: Option<Height>) -> Result<(), Problem> {
-        let (BookView::Accounts(own), false) = (&self.view, self.view.has(id)) else {
-            return self.check_known(Some(&id.organisation(&self.keeper)), height);
-        };
-
-        let what =
-            if id.account == OUTSTANDING { "the amounts outstanding" } else { "other accounts" };
-        Err(Problem::forbidden(format!(
-            "book '{}' is private, and this node has only the accounts of {own}; ask its keeper {} \
-             for {what}",
-            id.book, self.keeper
-        )))
     }
 }
 
@@ -153,23 +92,6 @@ pub fn read<T>(
         Err(_) if vault.books.is_damaged() => Err(Problem::not_ready(REBUILDING)),
         found => Ok(found?),
     }
-}
-
-fn view_of(
-    books: &Bookkeeping<'_>,
-    own: &Name,
-    book: &Name,
-) -> Result<(BookView, Vec<BlockedAccounts>), StateError> {
-    let view = books.view_for(own, book)?;
-    books.blocked(book, &view).map(|blocked| (view, blocked))
-}
-
-/// Counts the keeper's decisions, up to number `decisions`, that this node has yet to follow.
-fn behind(books: &Bookkeeping<'_>, keeper: &Name, decisions: u64) -> Result<u64, StateError> {
-    let position = Some(books.position(keeper)?)
-        .filter(|position| !books.is_outdated(position))
-        .unwrap_or_default();
-    Ok(if books.follows(keeper)? { decisions.saturating_sub(position.decisions) } else { 0 })
 }
 
 /// Waits until the node has followed all decisions of a keeper that are committed by now.
@@ -196,35 +118,8 @@ pub async fn caught_up(state: &web::Data<State>, keeper: &Name) -> Result<(), Pr
             return Ok(());
         }
         if !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(()))) {
-            return Err(Problem::not_ready(format!(
-                "this node has yet to check {left} decisions of {keeper}, and may be fetching \
-                 their records; try again"
-            )));
+            return Err(not_followed(keeper, left).into());
         }
-    }
-}
-
-/// Returns a function that looks up private balances for previews. It gives `None` for a balance
-/// that this node does not know, or that `own` may not see.
-pub fn balances(
-    state: &State,
-    own: &Name,
-    moment: Moment,
-) -> impl Fn(&BalanceId) -> Result<Option<Balance>, StateError> {
-    let views = RefCell::new(BTreeMap::new());
-    move |id| {
-        let mut views = views.borrow_mut();
-        let look = |books: &Bookkeeping<'_>| {
-            if !books.false_restatements(&id.book)?.is_empty() {
-                return Ok(None);
-            }
-            view_of(books, own, &id.book).map(Some)
-        };
-        let view = views.entry(id.book.clone()).or_insert_with(|| read(state, look).ok().flatten());
-
-        let table = BookTable::at(&state.api.vault.books, moment);
-        let known = view.as_ref().filter(|(view, blocked)| view.knows(id, blocked));
-        Ok(known.and_then(|_| table.balance(id).ok()))
     }
 }
 

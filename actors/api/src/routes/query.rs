@@ -2,26 +2,21 @@
 //! because `where` may be repeated, and a cursor is bound to the parameters as they were written.
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use minidlt_logic::reads::{
+    Result,
+    cursor::{DIGEST_BYTES, digest},
+    parameters::{check_time, part, wrong},
+    query_string::{check_count, condition, equal},
+};
 use minidlt_protocol::{
     governance::operations,
-    registry::Registry,
     types::{Height, Identity, Name, Timestamp},
 };
 use minidlt_storage::index::{
     TransactionPosition,
     query::{Attribute, Order, TransactionQuery},
 };
-use minidlt_wire::{
-    conditions::{self, Condition, ConditionError, Test, field_name},
-    limits::{CONDITIONS, DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS},
-};
-use openssl::sha::sha256;
-use serde::de::DeserializeOwned;
-
-use crate::server::{
-    parameters::{check_time, part, query, wrong},
-    problem::Problem,
-};
+use minidlt_wire::limits::{DEFAULT_PAGE_TRANSACTIONS, PAGE_TRANSACTIONS};
 
 /// A query, with the page that is wanted.
 #[derive(Debug)]
@@ -34,12 +29,11 @@ pub struct PagedQuery {
     digest: [u8; DIGEST_BYTES],
 }
 
-pub const DIGEST_BYTES: usize = 8;
 const CURSOR_VERSION: u8 = 1;
 
 impl PagedQuery {
     /// Parses the decoded parameters in the order in which they were written.
-    pub fn parse(parameters: &[(String, String)]) -> Result<Self, Problem> {
+    pub fn parse(parameters: &[(String, String)]) -> Result<Self> {
         let mut question = TransactionQuery {
             conditions: Vec::new(),
             traits: Vec::new(),
@@ -117,16 +111,16 @@ impl PagedQuery {
 const KNOWN: &str = "not known; known are where, field, value, author, organisation, operation, \
                      type, contract, from, to, since, until, order, limit, after";
 
-fn number(name: &str, text: &str) -> Result<u64, Problem> {
+fn number(name: &str, text: &str) -> Result<u64> {
     text.parse().map_err(|_| wrong(name, text, "a whole number from 0 on is expected"))
 }
 
-fn page_of(text: &str) -> Result<usize, Problem> {
+fn page_of(text: &str) -> Result<usize> {
     let limit = text.parse().ok().filter(|limit| (1..=PAGE_TRANSACTIONS).contains(limit));
     limit.ok_or_else(|| wrong("limit", text, format_args!("from 1 to {PAGE_TRANSACTIONS}")))
 }
 
-fn order(text: &str) -> Result<Order, Problem> {
+fn order(text: &str) -> Result<Order> {
     match text {
         "asc" => Ok(Order::OldestFirst),
         "desc" => Ok(Order::NewestFirst),
@@ -135,7 +129,7 @@ fn order(text: &str) -> Result<Order, Problem> {
 }
 
 /// A name that nothing has would give an empty answer, as if there were no such transactions.
-fn operation(text: &str) -> Result<String, Problem> {
+fn operation(text: &str) -> Result<String> {
     if operations().any(|known| known == text) {
         return Ok(text.to_owned());
     }
@@ -146,67 +140,7 @@ fn operation(text: &str) -> Result<String, Problem> {
     ))
 }
 
-/// Parses the query of another route. Its conditions are read apart, because `where` may be
-/// repeated.
-pub fn with_conditions<T: DeserializeOwned>(text: &str) -> Result<(T, Vec<Condition>), Problem> {
-    let (conditions, others): (Vec<_>, Vec<_>) =
-        text.split('&').partition(|pair| pair.starts_with("where="));
-    let conditions: Vec<(String, String)> = query(&conditions.join("&"))?;
-    let conditions =
-        conditions.iter().map(|(_, text)| condition(text)).collect::<Result<Vec<_>, _>>()?;
-    check_count(&conditions)?;
-    Ok((query(&others.join("&"))?, conditions))
-}
-
-/// Reads conditions by the schema of the type that their query names.
-pub fn apply_type(
-    conditions: &mut [Condition],
-    name: Option<&Name>,
-    registry: &Registry,
-) -> Result<(), Problem> {
-    let Some(record_type) = name.and_then(|name| registry.record_types.get(name)) else {
-        return Ok(());
-    };
-    conditions::apply_type(conditions, record_type).map_err(wrong_in("where"))
-}
-
-fn check_count(conditions: &[Condition]) -> Result<(), Problem> {
-    if conditions.len() > CONDITIONS {
-        Err(Problem::bad_request(format!("where: at most {CONDITIONS} conditions")))
-    } else {
-        Ok(())
-    }
-}
-
-fn condition(text: &str) -> Result<Condition, Problem> {
-    text.parse().map_err(wrong_in("where"))
-}
-
-fn equal(field: &str, value: &str) -> Result<Condition, Problem> {
-    let field = field_name(field).map_err(wrong_in("field"))?;
-    Ok(Condition { field, test: Test::equal_to(value).map_err(wrong_in("value"))? })
-}
-
-fn wrong_in(parameter: &'static str) -> impl Fn(ConditionError) -> Problem {
-    move |ConditionError { part, why }| wrong(parameter, &part, why)
-}
-
-/// A digest of all parameters except those of the page.
-pub fn digest(parameters: &[(String, String)]) -> [u8; DIGEST_BYTES] {
-    let mut all: Vec<_> =
-        parameters.iter().filter(|(name, _)| name != "after" && name != "limit").collect();
-    all.sort_unstable();
-    let mut bytes = Vec::new();
-    for part in all.into_iter().flat_map(|(name, text)| [name, text]) {
-        bytes.extend_from_slice(&(part.len() as u64).to_be_bytes());
-        bytes.extend_from_slice(part.as_bytes());
-    }
-    let mut digest = [0; DIGEST_BYTES];
-    digest.copy_from_slice(&sha256(&bytes)[..DIGEST_BYTES]);
-    digest
-}
-
-fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPosition, Problem> {
+fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPosition> {
     let bytes = URL_SAFE_NO_PAD.decode(text).unwrap_or_default();
     let parts = bytes.split_first().and_then(|(version, rest)| {
         let (place, of) = rest.split_at_checked(rest.len().checked_sub(DIGEST_BYTES)?)?;
@@ -223,12 +157,15 @@ fn read_cursor(text: &str, digest: &[u8; DIGEST_BYTES]) -> Result<TransactionPos
 
 #[cfg(test)]
 mod tests {
-    use minidlt_wire::{conditions::Scalar, limits::VALUE_BYTES};
+    use minidlt_wire::{
+        conditions::{Scalar, Test},
+        limits::{CONDITIONS, VALUE_BYTES},
+    };
     use serde_json::{Value, json};
 
     use super::*;
 
-    fn parse(query: &str) -> Result<PagedQuery, Problem> {
+    fn parse(query: &str) -> Result<PagedQuery> {
         let pairs = query
             .split('&')
             .filter(|pair| !pair.is_empty())

@@ -6,16 +6,12 @@
 use std::future::{Ready, ready};
 
 use actix_web::{FromRequest, HttpRequest, HttpResponse, dev::Payload, http::header, web};
+use minidlt_logic::reads::registry::{self, named};
 use minidlt_protocol::{
-    advice::may_have_private,
-    record_type::RecordType,
-    registry::{EntryKey, Registry, version_key},
+    registry::{EntryKey, version_key},
     types::Name,
 };
-use minidlt_wire::{
-    AtHeight, Books, Contracts, EntryQuery, ListedRecordType, NamedEntry, Nodes, Organisations,
-    Policies, Users, VersionedTypes,
-};
+use minidlt_wire::{Contracts, EntryQuery, Nodes, Policies, Users};
 
 use super::{signed_types::signed_types, wait};
 use crate::{
@@ -39,9 +35,7 @@ pub async fn nodes(state: web::Data<State>) -> HttpResponse {
 }
 
 pub async fn organisations(state: web::Data<State>) -> HttpResponse {
-    HttpResponse::Ok().json(Organisations {
-        organisations: state.api.members.registry().organisations.values().cloned().collect(),
-    })
+    HttpResponse::Ok().json(registry::organisations(&state.api.members.registry()))
 }
 
 pub async fn policies(state: web::Data<State>) -> HttpResponse {
@@ -53,16 +47,7 @@ pub async fn contracts(state: web::Data<State>) -> HttpResponse {
 }
 
 pub async fn books(state: web::Data<State>) -> HttpResponse {
-    HttpResponse::Ok().json(Books { books: named(&state.api.members.registry().books) })
-}
-
-fn named<'a, T: Clone + 'a>(
-    entries: impl IntoIterator<Item = (&'a Name, &'a T)>,
-) -> Vec<NamedEntry<T>> {
-    entries
-        .into_iter()
-        .map(|(name, entry)| NamedEntry { name: name.clone(), entry: entry.clone() })
-        .collect()
+    HttpResponse::Ok().json(registry::books(&state.api.members.registry()))
 }
 
 pub async fn record_types(
@@ -72,23 +57,7 @@ pub async fn record_types(
     let own = &caller.identity.organisation;
     let signed = signed_types(&state, own).await?;
 
-    let registry = state.api.members.registry();
-    let listed = registry
-        .record_types
-        .iter()
-        .map(|(name, found)| ListedRecordType::of(name.clone(), found.clone()));
-    let mut types = VersionedTypes::new(listed, &registry);
-
-    let reader = state.api.ledger.state();
-    types.requires_public_only = signed.require_public_only(None, &registry);
-    for entry in &mut types.record_types {
-        entry.requires_public_only =
-            signed.require_public_only(Some(&entry.listed.name), &registry);
-        if entry.listed.keyed.is_some() {
-            entry.may_have_private = may_have_private(&reader, &registry, &entry.listed.name, own)?;
-        }
-    }
-    Ok(HttpResponse::Ok().json(types))
+    Ok(HttpResponse::Ok().json(registry::record_types(&state.private.node(), own, &signed)?))
 }
 
 pub async fn type_version(
@@ -99,30 +68,11 @@ pub async fn type_version(
     let name: Name = part("record_type", &path.0)?;
     let version: u64 = part("at", &path.1)?;
     if !query.proof {
-        return Ok(json_text(encode(version_named(
-            &name,
-            version,
-            &state.api.members.registry(),
-        )?)?));
+        let current = state.api.members.registry();
+        return Ok(json_text(encode(registry::type_version(&name, version, &current)?)?));
     }
     wait::certified(&state).await;
     Ok(json_text(blocking(move || proven(&state, &version_key(&name, version))).await?))
-}
-
-fn version_named<'a>(
-    name: &Name,
-    version: u64,
-    registry: &'a Registry,
-) -> Result<&'a RecordType, Problem> {
-    let Some(RecordType { terms: current, .. }) = registry.record_types.get(name) else {
-        return Err(Problem::not_found(format!("there is no record type {name}")));
-    };
-    let missing = || {
-        Problem::not_found(format!(
-            "type {name} has no version {version}; its current one is {current}"
-        ))
-    };
-    registry.type_version(name, version).ok_or_else(missing)
 }
 
 /// The entry that a path names, such as `/v1/users/{name}` and the paths below it.
@@ -142,16 +92,16 @@ impl FromRequest for EntryPath {
 }
 
 fn key(collection: &str, name: &str) -> Result<EntryKey, Problem> {
-    match collection {
-        "users" => part("user", name).map(EntryKey::User),
-        "nodes" => part("node", name).map(EntryKey::Node),
-        "organisations" => part("organisation", name).map(EntryKey::Organisation),
-        "policies" => part("policy", name).map(EntryKey::Policy),
-        "record-types" => part("record_type", name).map(EntryKey::RecordType),
-        "books" => part("book", name).map(EntryKey::Book),
-        "contracts" => part("contract", name).map(EntryKey::Contract),
-        _ => Err(Problem::internal("the path names no entry")),
-    }
+    Ok(match collection {
+        "users" => EntryKey::User(part("user", name)?),
+        "nodes" => EntryKey::Node(part("node", name)?),
+        "organisations" => EntryKey::Organisation(part("organisation", name)?),
+        "policies" => EntryKey::Policy(part("policy", name)?),
+        "record-types" => EntryKey::RecordType(part("record_type", name)?),
+        "books" => EntryKey::Book(part("book", name)?),
+        "contracts" => EntryKey::Contract(part("contract", name)?),
+        _ => return Err(Problem::internal("the path names no entry")),
+    })
 }
 
 pub async fn entry(
@@ -180,17 +130,7 @@ pub async fn entry(
 
 fn plain(state: &State, key: &EntryKey) -> Result<String, Problem> {
     let (height, value) = state.api.ledger.entry(&key.to_string())?;
-    let absent =
-        || format!("the ledger has no {key} as of block {height}; with proof=true it proves that");
-    let value = value.ok_or_else(|| Problem::not_found(absent()).at(height))?;
-    let value = key.readable(&value).map_err(|error| {
-        log::error!(
-            height = height.get(), error:%;
-            "the state's entry {key} does not read: {error}"
-        );
-        Problem::internal(format!("the state's entry {key} does not read"))
-    })?;
-    encode(&AtHeight { height, key: key.to_string(), value })
+    encode(&registry::entry(key, height, value)?)
 }
 
 /// The entry with its proof. If there is no such entry, its absence is proven.

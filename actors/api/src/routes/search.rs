@@ -1,6 +1,7 @@
 //! Queries for transactions.
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_logic::reads::query_string::apply_type;
 use minidlt_protocol::{
     state::ExecutionResult,
     transaction::{Body, Operation, open},
@@ -21,7 +22,7 @@ use minidlt_wire::{
 
 use super::{
     contents::add_names,
-    query::{PagedQuery, apply_type},
+    query::PagedQuery,
     records::history::{made_by, made_by_edits},
     shares::may_have_share,
     whole::{self, Reading},

@@ -84,12 +84,7 @@ pub async fn of_record(
     Query(RecordStatementQuery { holders, disclose, private }): Query<RecordStatementQuery>,
 ) -> Result<HttpResponse, Problem> {
     let caller = &caller.identity;
-    let target = Target::new(path.into_inner(), caller)?.held_by(
-        &state,
-        caller,
-        holders.as_deref(),
-        private,
-    )?;
+    let target = Target::new(&state, caller, path, holders.as_deref(), private)?;
     let view = View::new(&state, caller, false)?;
 
     let record_type = target.record_type.clone();

@@ -132,5 +132,5 @@ pub async fn json<T: DeserializeOwned>(
     payload: Payload,
 ) -> Result<T, Problem> {
     let body = read(state, caller, request, payload, SMALL_BODY_BYTES).await?;
-    parameters::json(&body.bytes)
+    Ok(parameters::json(&body.bytes)?)
 }

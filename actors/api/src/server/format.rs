@@ -126,6 +126,6 @@ fn take_integers(request: &mut ServiceRequest) -> Result<Integers, Problem> {
     match take(request, INTEGERS)?.as_deref() {
         None => Ok(Integers::AsNumbers),
         Some(TEXT) => Ok(Integers::AsText),
-        Some(other) => Err(wrong(INTEGERS, other, "write integers=text, or leave it out")),
+        Some(other) => Err(wrong(INTEGERS, other, "write integers=text, or leave it out").into()),
     }
 }

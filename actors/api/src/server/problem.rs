@@ -8,12 +8,11 @@ use actix_web::{
     dev::ServiceResponse,
     http::{Method, StatusCode, header},
 };
-use minidlt_logic::access::AccessRefusal;
+use minidlt_logic::{access::AccessRefusal, reads};
 use minidlt_protocol::{
     endorsement::{explain_refusal, named_answers},
     private::PrivateRefused,
     private_keyed::HoldingsError,
-    rows::Objection,
     state::StateError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
@@ -118,8 +117,7 @@ impl Problem {
     }
 
     pub fn no_such_block(height: Height, head: Height) -> Self {
-        Self::not_found(format!("there is no block {height} yet; the head is block {head}"))
-            .at(head)
+        reads::Error::no_such_block(height, head).into()
     }
 
     /// Only the ledger was looked at.
@@ -168,14 +166,7 @@ impl Problem {
 
     /// A refused transaction.
     pub fn refused(refusal: &Refusal) -> Self {
-        let Objection { detail, errors, .. } = refusal.into();
-        let problem = Self::new(Kind::of(refusal), detail).with(|it| it.errors = errors);
-        match refusal {
-            Refusal::Private(PrivateRefused::Attachments(names)) => {
-                problem.with(|one| one.missing = names.clone())
-            }
-            _ => problem,
-        }
+        reads::Error::refused(refusal).into()
     }
 
     /// Like [`Self::refused`], with the answers of the peers that were asked to endorse the
@@ -259,6 +250,22 @@ impl From<Box<wire::Problem>> for Problem {
     }
 }
 
+impl From<reads::Error> for Problem {
+    fn from(error: reads::Error) -> Self {
+        match error {
+            reads::Error::Problem(body) => body.into(),
+            reads::Error::Ledger(error) => error.into(),
+            reads::Error::Vault(error) => error.into(),
+        }
+    }
+}
+
+impl From<Problem> for reads::Error {
+    fn from(problem: Problem) -> Self {
+        problem.body.into()
+    }
+}
+
 impl From<Refusal> for Problem {
     fn from(refusal: Refusal) -> Self {
         Self::refused(&refusal)
@@ -280,7 +287,7 @@ impl From<ServiceError> for Problem {
 
 impl From<AccessRefusal> for Problem {
     fn from(refusal: AccessRefusal) -> Self {
-        Self::forbidden(refusal.to_string())
+        reads::Error::from(refusal).into()
     }
 }
 
@@ -295,14 +302,7 @@ impl From<Absence> for Problem {
 
 impl From<HoldingsError> for Problem {
     fn from(error: HoldingsError) -> Self {
-        match error {
-            HoldingsError::State(error) => ReadError::from(error).into(),
-            HoldingsError::Refused(refused) => match refused.cause() {
-                PrivateRefused::NotHere => Self::not_ready(refused.to_string()),
-                PrivateRefused::Ambiguous(_) => Self::new(Kind::AmbiguousKey, refused.to_string()),
-                _ => Self::not_found(refused.to_string()),
-            },
-        }
+        reads::Error::from(error).into()
     }
 }
 

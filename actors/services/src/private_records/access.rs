@@ -70,6 +70,19 @@ impl PrivateRecords {
         access::check(who, &self.me.organisation, &self.reading.readers, &registry)?;
         Ok(Access { records: self.clone(), who: who.clone(), now: self.members.ledger_clock().now })
     }
+
+    /// Tells the log who read a record, if the operator wants that.
+    pub fn log_read(&self, who: &Identity, id: &Hash) {
+        if self.reading.log_reads {
+            let fields =
+                [("caller", Value::from_display(who)), ("transaction", Value::from_display(id))];
+            audit::log(
+                module_path!(),
+                &fields,
+                format_args!("{who} reads the private record of transaction {id}"),
+            );
+        }
+    }
 }
 
 impl Access {
@@ -163,18 +176,8 @@ impl Access {
         Ok(())
     }
 
-    /// Tells the log who read a record, if the operator wants that.
     pub fn log(&self, id: &Hash) {
-        if self.records.reading.log_reads {
-            let who = &self.who;
-            let fields =
-                [("caller", Value::from_display(who)), ("transaction", Value::from_display(id))];
-            audit::log(
-                module_path!(),
-                &fields,
-                format_args!("{who} reads the private record of transaction {id}"),
-            );
-        }
+        self.records.log_read(&self.who, id);
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::cell::Cell;
 
+use minidlt_logic::reads::index::Misses;
 use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},
     contract::SharedReader,
-    inventory::Gap,
     keyed::{EditRefusal, RecordId},
     private::PrivateRefused,
     private_keyed::HoldingsError,
@@ -33,14 +33,8 @@ impl<'a> PrivateSource<'a> {
         Self { view, contents, incomplete: Cell::new(0) }
     }
 
-    /// Each missing revision of the types that were read.
-    pub fn named_gaps(&self) -> Vec<Gap> {
-        self.contents.all_gaps()
-    }
-
-    /// How many records could not be read, although no missing revision can be named.
-    pub fn unnamed_gaps(&self) -> usize {
-        self.incomplete.get()
+    pub fn misses(&self) -> Misses {
+        Misses { gaps: self.contents.all_gaps(), unnamed: self.incomplete.get() }
     }
 
     /// The records with this id, of these holders or of any.

@@ -10,15 +10,16 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+pub use minidlt_logic::reads::index::{AsOf, RecordPage, RecordQuery};
 use minidlt_protocol::{
     advice::ViewedRecord,
     calendar::{in_utc, numbers},
-    keyed::{Moment, RecordId, RecordTable, Revision},
+    keyed::{RecordId, RecordTable, Revision},
     private_keyed::MAX_LOOKBACK,
     state::RecordReader,
-    types::{Height, Name},
+    types::Name,
 };
-use minidlt_wire::conditions::{Condition, Scalar, Test, bounds, equalities, meets};
+use minidlt_wire::conditions::{Scalar, Test, bounds, equalities};
 
 use super::{
     Chain, Progress,
@@ -48,34 +49,6 @@ const RECORDS_AT_ONCE: usize = 64;
 const PRIVATE_LOOKS: usize = 4;
 
 pub(super) type Records<'a> = RecordTable<'a, dyn RecordReader + Send + Sync>;
-
-/// The moment that a query is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AsOf {
-    pub moment: Moment,
-    /// No block above this height was created before the moment. The chain must have reached this
-    /// height.
-    pub height: Height,
-}
-
-/// A query for records. A record must meet all parts of it.
-#[derive(Debug, Clone)]
-pub struct RecordQuery {
-    pub record_type: Name,
-    pub as_of: AsOf,
-    pub conditions: Vec<Condition>,
-    pub owner: Option<Name>,
-    pub with_cancelled: bool,
-}
-
-#[derive(Debug, Default)]
-pub struct RecordPage {
-    pub records: Vec<ViewedRecord>,
-    /// The record with which the next page begins. `None` if there is none.
-    pub next: Option<RecordId>,
-    /// The number of records that were read.
-    pub looked_at: usize,
-}
 
 /// The state keys, in order, of the records that may meet a condition.
 pub(super) enum Candidates<'a> {
@@ -198,7 +171,7 @@ impl<'a> Listing<'a> {
                 .map(|one| size(&one.revision) / LOOK_BYTES + private_cost(one))
                 .sum::<usize>();
 
-            found.retain(|one| self.matches(&one.revision));
+            found.retain(|one| self.query.matches(&one.revision));
             if !page.records.is_empty() && page.records.len() + found.len() > limit {
                 return Ok(RecordPage { next: Some(id), ..page });
             }
@@ -244,13 +217,6 @@ impl<'a> Listing<'a> {
             });
         }
         Ok(())
-    }
-
-    fn matches(&self, revision: &Revision) -> bool {
-        let RecordQuery { conditions, owner, with_cancelled, .. } = self.query;
-        (*with_cancelled || !revision.cancelled)
-            && owner.as_ref().is_none_or(|owner| *owner == revision.owner)
-            && meets(conditions, &revision.content)
     }
 
     /// Returns the range of state keys to read, with an exclusive end. Text bounds on the key field

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use minidlt_logic::custody::wholly_missing;
+use minidlt_logic::{custody::wholly_missing, reads::gaps::ARRIVAL_MILLIS};
 use minidlt_protocol::{
     inventory::Gap,
     keyed::Moment,
@@ -17,9 +17,6 @@ use super::{
     index::{AWAITED, AWAITED_AS_HOLDER, AWAITED_AS_READER, PRIVATE_INDEX_WAIT, location},
 };
 
-/// For so long after its block, a missing content is probably just on its way from the node that
-/// endorsed it.
-pub const ARRIVAL_MILLIS: u64 = 3_000;
 /// Up to this number, the missing revisions of a type are counted.
 const MAX_COUNTED: usize = 10_000;
 /// The same for those of which the organisation is only a reader. Any member can cause these, and

@@ -86,7 +86,6 @@ pub use self::{
     },
     bulk::BulkReader,
     disk_space::Limits,
-    gaps::ARRIVAL_MILLIS,
     index::IndexedContents,
     write_offs::Loss,
 };

@@ -50,6 +50,8 @@ pub fn found(setup: &Setup) -> Result<Network> {
         enrol(founder, &mut genesis, &mut keyring)?;
     }
     let mut network = Network::new(genesis, keyring)?;
+    // Short pages make the client core follow cursors.
+    network.page_size = 3;
     for (name, node) in &mut network.nodes {
         node.is_honest = setup.dishonest.iter().all(|dishonest| dishonest.name() != *name);
     }

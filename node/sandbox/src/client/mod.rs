@@ -2,7 +2,6 @@
 //! whole tasks, and this answers its requests: see its README.
 
 mod proposals;
-mod records;
 mod routes;
 mod task;
 

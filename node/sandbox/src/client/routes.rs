@@ -1,66 +1,29 @@
-//! The API routes that the client core requests. Answers have only the JSON members that it reads,
-//! and each list has a single page.
+//! The API routes that the client core requests. None waits: nothing arrives during a request.
 
-use minidlt_protocol::{
-    advice::may_have_private,
-    book_pages::{BalanceList, PageLimits},
-    bookkeeping::BookView,
-    books::OUTSTANDING,
-    keyed::Moment,
-    rows::TypeVersions,
-    state::StateReader,
-    types::{Identity, Name},
-    value_dates::DayEnd,
+use minidlt_logic::reads::{
+    self, Reader,
+    balances::BalanceRequest,
+    gaps::Attempt,
+    parameters::{self, part, query},
+    private_books::{KnownAccounts, check_followed},
+    query_string::{self, take},
+    records::ListRequest,
+    registry,
 };
-use minidlt_wire::{AccountBalance, Completeness};
-use percent_encoding::percent_decode_str;
+use minidlt_protocol::{
+    registry::EntryKey,
+    state,
+    types::{Identity, Name},
+};
+use minidlt_wire::{Balances, Completeness, RecordPage, WithGaps};
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{proposals, records};
+use super::proposals;
 use crate::{
     error::{Error, Result},
     network::{Cover, Gateway, Network},
 };
-
-const MAX_BALANCES: usize = 100_000;
-
-struct Query<'a>(&'a str);
-
-impl Query<'_> {
-    fn all(&self, name: &str) -> Vec<String> {
-        let values =
-            self.0.split('&').filter_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
-        values.map(|value| percent_decode_str(value).decode_utf8_lossy().into()).collect()
-    }
-
-    fn get(&self, name: &str) -> Option<String> {
-        self.all(name).pop()
-    }
-
-    fn selection(&self) -> records::Selection {
-        records::Selection {
-            conditions: self.all("where"),
-            with_private: self.get("private").as_deref() != Some("false"),
-            with_cancelled: self.get("cancelled").is_some(),
-            completeness: self.completeness(),
-        }
-    }
-
-    fn completeness(&self) -> Completeness {
-        match (self.get("partial").as_deref(), self.get("complete").as_deref()) {
-            (Some("true"), _) => Completeness::Partial,
-            (_, Some("false")) => Completeness::WithGaps,
-            _ => Completeness::Whole,
-        }
-    }
-}
-
-impl Network {
-    /// Answers `GET /v1/records/TYPE?QUERY` for a member, as its own node does.
-    pub fn list_records(&self, member: &Name, record_type: &Name, query: &str) -> Result<Value> {
-        records::list(self, &Gateway::Own, member, record_type, &Query(query).selection())
-    }
-}
 
 /// Answers a user's request with JSON. `target` is the path with its query string.
 pub(super) fn answer(
@@ -73,117 +36,129 @@ pub(super) fn answer(
     let member = &user.organisation;
     network.node_at(gateway, member)?;
 
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
-    let query = Query(query);
+    let (path, text) = target.split_once('?').unwrap_or((target, ""));
+    let (completeness, text) = take_completeness(text)?;
     let not_found = || Error::refusal("not-found", format!("there is no {path}"));
-    let named = |text: &str| text.parse::<Name>().map_err(|_| not_found());
-    let registry = network.chain.registry.clone();
+    let chain = &network.chain;
+    let page_size = network.page_size;
 
-    let answer = match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
-        ["record-types"] => {
-            let signed = network.signed_types(member);
-            let mut types = Vec::new();
-            for (name, found) in &registry.record_types {
-                let state = &*network.chain.state;
-                types.push(json!({
-                    "name": name,
-                    "keyed": found.keyed,
-                    "versions": TypeVersions::of(name, &registry),
-                    "checks": found.checks,
-                    "computed": registry.computed_fields(name),
-                    "checked": registry.checked_fields(name),
-                    "may_have_private": may_have_private(state, &registry, name, member)?,
-                    "requires_public_only": signed.require_public_only(Some(name), &registry),
-                }));
-            }
-            let requires_public_only = signed.require_public_only(None, &registry);
-            json!({"record_types": types, "requires_public_only": requires_public_only})
-        }
+    match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
+        ["record-types"] => encode(network.read(gateway, user, |reader| {
+            registry::record_types(reader.node, member, &network.signed_types(member))
+        })?),
+        // No empty block follows a change here, so the latest state counts as certified.
         ["record-types", name] => {
-            json!({"value": registry.record_types.get(&named(name)?).ok_or_else(not_found)?})
+            let key = EntryKey::RecordType(part("record_type", name)?);
+            let value =
+                state::value(&*chain.state, chain.head.state_version, key.to_string().as_bytes())?;
+            encode(registry::entry(&key, chain.head.height, value)?)
         }
-        ["record-types", name, "versions", number] => {
-            json!(
-                registry
-                    .type_version(&named(name)?, number.parse().map_err(Error::fault)?)
-                    .ok_or_else(not_found)?
-            )
-        }
+        ["record-types", name, "versions", at] => encode(registry::type_version(
+            &part("record_type", name)?,
+            part("at", at)?,
+            &chain.registry,
+        )?),
         ["record-types", name, "compare"] => {
-            let rows = serde_json::from_str(&body.unwrap_or_default()).map_err(Error::fault)?;
-            let version =
-                query.get("version").map(|text| text.parse()).transpose().map_err(Error::fault)?;
-            json!(network.compare(gateway, user, &named(name)?, rows, version, Cover::Previewed)?)
+            let rows = parameters::json(body.unwrap_or_default().as_bytes())?;
+            let name = part("name", name)?;
+            encode(network.compare(gateway, user, &name, rows, &query(&text)?, Cover::Previewed)?)
         }
         ["records", name] => {
-            records::list(network, gateway, member, &named(name)?, &query.selection())?
+            encode(network.read(gateway, user, |reader| {
+                records(reader, name, &text, completeness, page_size)
+            })?)
         }
-        ["organisations"] => {
-            let organisations = registry.organisations.keys().map(|name| json!({"name": name}));
-            json!({"organisations": Value::from_iter(organisations)})
+        ["organisations"] => encode(registry::organisations(&chain.registry)),
+        ["books"] => encode(registry::books(&chain.registry)),
+        ["books", name, "balances"] => {
+            encode(network.read(gateway, user, |reader| balances(reader, name, &text, page_size))?)
         }
-        ["books"] => {
-            let books = registry.books.iter();
-            let books = books.map(|(name, book)| {
-                json!({
-                    "name": name,
-                    "keeper": book.keeper,
-                    "assets": book.assets,
-                    "issue": book.issue,
-                    "authority": book.authority.as_ref(),
-                })
-            });
-            json!({"books": Value::from_iter(books)})
+        ["proposals"] => {
+            let folder = take(&text, "folder").map(|(folder, _)| folder);
+            encode(proposals::list(network, gateway, user, folder.as_deref())?)
         }
-        ["books", name, "balances"] => balances(network, gateway, member, &named(name)?, &query)?,
-        ["proposals"] => proposals::list(network, gateway, user, query.get("folder").as_deref())?,
         ["proposals", id] => {
-            let id = id.parse().map_err(|_| not_found())?;
-            let may_have_ended = query.get("ended").is_some();
-            proposals::find(network, gateway, user, &id, may_have_ended)?.ok_or_else(not_found)?
+            let may_have_ended = take(&text, "ended").is_some();
+            let found = proposals::find(network, gateway, user, &part("id", id)?, may_have_ended)?;
+            encode(found.ok_or_else(not_found)?)
         }
-        _ => return Err(Error::fault(format!("the sandbox has no route {path}"))),
-    };
-    Ok(answer.to_string())
+        _ => Err(Error::fault(format!("the sandbox has no route {path}"))),
+    }
 }
 
-/// Lists the balances of a book that the organisation `member` may see.
-fn balances(
-    network: &Network,
-    gateway: &Gateway,
-    member: &Name,
-    book: &Name,
-    query: &Query<'_>,
-) -> Result<Value> {
-    let account = query.get("outstanding").map(|_| OUTSTANDING.into()).or(query.get("account"));
-    let definition = network.chain.registry.books.get(book);
-    let definition = definition
-        .ok_or_else(|| Error::refusal("not-found", format!("there is no book '{book}'")))?;
-    let day = query.get("value_date").map(|text| text.parse()).transpose().map_err(Error::fault)?;
-    let value_date = day
-        .map(|day| DayEnd::read(&*network.chain.state, book, day, Moment::LATEST))
-        .transpose()?;
+impl Network {
+    /// Answers `GET /v1/records/TYPE?QUERY` for a member at its own node, with all pages in one.
+    pub fn list_records(&self, member: &Name, record_type: &Name, query: &str) -> Result<Value> {
+        let user = self.reader_of(member).ok_or_else(|| {
+            Error::refusal("forbidden", format!("nobody may read the private records of {member}"))
+        })?;
+        let (completeness, query) = take_completeness(query)?;
+        let read = |text: &str| {
+            self.read(&Gateway::Own, user, |reader| {
+                records(reader, record_type.as_str(), text, completeness, self.page_size)
+            })
+        };
 
-    let page = |reader: &dyn StateReader, view: BookView| {
-        let mut list = BalanceList::new(reader, Moment::LATEST, book, definition);
-        list.account = account.as_deref();
-        list.includes_zero = true;
-        list.value_date = value_date;
-        let all = list.page(None, PageLimits::new(MAX_BALANCES, MAX_BALANCES, usize::MAX))?.rows;
-        let shown = all.into_iter().filter(|row| view.has(&row.id));
-        let shown: Vec<_> = shown
-            .map(|row| AccountBalance::with_controls(row.id, row.balance, row.controls))
-            .collect();
-        Ok(json!({"balances": shown, "accounts_of": (view != BookView::Whole).then_some(member)}))
+        let mut all = read(&query)?;
+        while let Some(next) = all.answer.next.take() {
+            let WithGaps { answer, gaps, undelivered } = read(&format!("{query}&after={next}"))?;
+            all.answer.records.extend(answer.records);
+            all.answer.next = answer.next;
+            all.gaps.merge(gaps);
+            all.undelivered.merge(undelivered);
+        }
+        Ok(json!(all))
+    }
+}
+
+fn records(
+    reader: &Reader<'_>,
+    record_type: &str,
+    query_string: &str,
+    completeness: Completeness,
+    page_size: usize,
+) -> reads::Result<WithGaps<RecordPage>> {
+    let mut request = ListRequest::parse(reader, record_type, query_string)?;
+    request.limit = request.limit.min(page_size);
+
+    let Attempt { answer, missing, .. } = request.page(reader)?.sort(reader, completeness)?;
+    Ok(completeness.admit(answer, missing)?)
+}
+
+fn balances(
+    reader: &Reader<'_>,
+    book: &str,
+    query_string: &str,
+    page_size: usize,
+) -> reads::Result<Balances> {
+    let node = reader.node;
+    let mut request = BalanceRequest::parse(&node.registry, book, query(query_string)?)?;
+    request.limits.rows = request.limits.rows.min(page_size);
+
+    let pages = request.pages(node.ledger, query_string)?;
+    let Some(keeper) = request.book.keeper.clone() else {
+        return request.page(reader, &pages, None);
     };
 
-    let chain = &network.chain;
-    if definition.keeper.is_none() {
-        return page(&*chain.state, BookView::Whole);
-    }
+    reader.check_access()?;
+    check_followed(node, &keeper)?;
+    let name = request.name.clone();
+    let accounts =
+        node.bookkeeping(|books| KnownAccounts::read(books, reader.organisation(), name, keeper))?;
+    request.page(reader, &pages, Some(&accounts))
+}
 
-    gateway.require_own()?;
-    network
-        .node_of(member)?
-        .bookkeeping(chain, |books| page(books.books, books.view_for(member, book)?))
+/// Returns what a request accepts, and the rest of its query string.
+fn take_completeness(text: &str) -> Result<(Completeness, String)> {
+    let mut text = text.to_owned();
+    let completeness = query_string::completeness(|name| {
+        let Some((value, rest)) = take(&text, name) else { return Ok(None) };
+        text = rest;
+        Ok(Some(value))
+    })?;
+    Ok((completeness, text))
+}
+
+fn encode(answer: impl Serialize) -> Result<String> {
+    serde_json::to_string(&answer).map_err(Error::fault)
 }

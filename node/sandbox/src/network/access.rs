@@ -1,12 +1,14 @@
 //! Which node serves a user, and so what the user can read.
 
-use minidlt_protocol::types::Name;
+use minidlt_config::Readers;
+use minidlt_logic::{
+    access,
+    reads::{self, Reader},
+};
+use minidlt_protocol::types::{Identity, Name};
 
 use super::Network;
-use crate::{
-    error::{Error, Result},
-    node::Node,
-};
+use crate::{error::Result, node::Node};
 
 /// The node that answers a request.
 #[derive(Clone, PartialEq, Eq)]
@@ -17,19 +19,6 @@ pub(crate) enum Gateway {
     Foreign(Name),
 }
 
-impl Gateway {
-    /// Refuses a request for something private, unless the node serves the user's organisation.
-    pub fn require_own(&self) -> Result<()> {
-        match self {
-            Self::Own => Ok(()),
-            Self::Foreign(name) => {
-                let detail = format!("the node of {name} shows no private records to others");
-                Err(Error::refusal("forbidden", detail))
-            }
-        }
-    }
-}
-
 impl Network {
     /// Returns the running node behind a gateway of the organisation `member`.
     pub(crate) fn node_at(&self, gateway: &Gateway, member: &Name) -> Result<&Node> {
@@ -37,5 +26,33 @@ impl Network {
             Gateway::Own => self.node_of(member),
             Gateway::Foreign(name) => self.node_of(name),
         }
+    }
+
+    /// Reads the node behind a gateway as a user.
+    pub(crate) fn read<T>(
+        &self,
+        gateway: &Gateway,
+        caller: &Identity,
+        read: impl FnOnce(&Reader<'_>) -> reads::Result<T>,
+    ) -> Result<T> {
+        let node = self.node_at(gateway, &caller.organisation)?;
+        Ok(read(&Reader {
+            node: &node.local(&self.chain, self.now),
+            index: &node.indexes(&self.chain, &caller.organisation),
+            caller,
+            readers: &Readers::Everybody,
+            log: &|_| {},
+            now: &|| self.now,
+        })?)
+    }
+
+    /// Somebody whom a member's own node shows its private records.
+    pub fn reader_of(&self, member: &Name) -> Option<&Identity> {
+        let registry = &self.chain.registry;
+        let host = registry.host_of(member);
+        registry.users.keys().chain(registry.nodes.keys()).find(|who| {
+            who.organisation == *member
+                && access::check(who, host, &Readers::Everybody, registry).is_ok()
+        })
     }
 }

@@ -15,6 +15,7 @@ use minidlt_protocol::{
     transaction::Content,
     types::{Identity, Name},
 };
+use minidlt_wire::CompareQuery;
 use serde_json::{Map, Value, json};
 
 use super::{Gateway, Network, comparison::Cover, signing::Draft};
@@ -125,7 +126,7 @@ impl Network {
                 author,
                 &edit.record_type,
                 asked,
-                edit.version,
+                &CompareQuery { check_keys: None, version: edit.version },
                 Cover::LeftToKeeper,
             )?
             .rows

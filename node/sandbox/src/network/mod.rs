@@ -47,6 +47,8 @@ pub struct Network {
     /// The proposals that were withdrawn or replaced.
     pub(crate) ended: BTreeMap<Hash, InboxEntry>,
     pub now: Timestamp,
+    /// Pages of records and balances end after so many, if no other limit ends them before.
+    pub page_size: usize,
     /// Each private content that was ever sent, by its root. It is for observers: no node reads it.
     pub transcript: BTreeMap<Hash, Arc<PrivateContent>>,
     /// Each transaction that a gateway has received, by its id. It is for observers: no node reads
@@ -66,6 +68,7 @@ impl Network {
             now: genesis.created,
             chain: Chain::new(genesis)?,
             keyring,
+            page_size: usize::MAX,
             mempool: Mempool::default(),
             inbox: BTreeMap::new(),
             ended: BTreeMap::new(),

@@ -114,10 +114,6 @@ impl StateReader for Books {
 }
 
 impl Node {
-    pub(crate) fn books(&self) -> &dyn StateReader {
-        &self.vault.books
-    }
-
     pub fn bookkeeping<T>(&self, chain: &Chain, read: impl FnOnce(&Bookkeeping<'_>) -> T) -> T {
         self.local(chain, chain.head.created).bookkeeping(read)
     }

@@ -3,6 +3,7 @@
 mod books;
 mod holder;
 mod index;
+mod records;
 mod replica;
 mod vault;
 mod view;

@@ -2,6 +2,7 @@
 
 use minidlt_logic::{
     custody::{self, Contents, Search},
+    reads::gaps::may_write_off,
     stores::{LedgerStore as _, VaultNotes as _},
 };
 use minidlt_protocol::{
@@ -89,10 +90,11 @@ impl Node {
 
     /// An organisation accepts the loss of a content. It is still fetched.
     pub fn write_off(&mut self, id: &ContentId, organisation: &Name, chain: &Chain) -> Result<()> {
+        let node = self.local(chain, chain.head.created);
         match chain.private_record(&id.record)? {
             Some(committed)
                 if self.vault.is_lacking(id)
-                    && self.vault.gives(&id.record, &committed.record, organisation)? =>
+                    && may_write_off(&node, organisation, &id.record, &committed.record)? =>
             {
                 self.vault.write_off(id.record, organisation.clone());
                 Ok(())

@@ -1,6 +1,6 @@
 //! A vault as one organisation reads it.
 
-use std::{collections::BTreeSet, rc::Rc, sync::Arc};
+use std::{cell::Cell, collections::BTreeSet, rc::Rc, sync::Arc};
 
 use minidlt_logic::stores::{VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
@@ -14,12 +14,14 @@ use super::{index::IndexedRevision, vault::Vault};
 
 pub struct VaultView<'a> {
     vault: &'a Vault,
-    organisation: &'a Name,
+    pub(super) organisation: &'a Name,
+    /// The content that was last needed in vain.
+    pub(super) missed: Cell<Option<Hash>>,
 }
 
 impl Vault {
     pub fn view<'a>(&'a self, organisation: &'a Name) -> VaultView<'a> {
-        VaultView { vault: self, organisation }
+        VaultView { vault: self, organisation, missed: Cell::default() }
     }
 }
 
@@ -30,8 +32,12 @@ impl VaultView<'_> {
         awaited.map(|revision| revision.id.record).collect()
     }
 
-    /// The keys of a type's revisions that have arrived.
-    pub fn keys(&self, record_type: &Name) -> Vec<String> {
+    pub(super) fn has_written_off(&self, record: &Hash) -> bool {
+        self.vault.is_written_off(record, self.organisation)
+    }
+
+    /// The keys of a type's revisions that have arrived, in order.
+    pub(super) fn keys(&self, record_type: &Name) -> Vec<String> {
         let known = self.vault.index.known.iter();
         let of_type = known.filter(|(_, all)| self.select(all, record_type).next().is_some());
         of_type.map(|(key, _)| key.clone()).collect()
@@ -50,7 +56,11 @@ impl VaultView<'_> {
 
 impl Contents for VaultView<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        Ok(self.vault.get(id)?)
+        let content = self.vault.get(id)?;
+        if content.is_none() {
+            self.missed.set(Some(id.record));
+        }
+        Ok(content)
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
@@ -70,8 +80,7 @@ impl Contents for VaultView<'_> {
 
     fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {
         let mut awaited = self.select(&self.vault.index.awaited, record_type);
-        Ok(awaited
-            .any(|revision| !self.vault.is_written_off(&revision.id.record, self.organisation)))
+        Ok(awaited.any(|revision| !self.has_written_off(&revision.id.record)))
     }
 
     fn purged_scopes(&self, record_type: &Name) -> Result<Rc<[Scope]>, HoldingsError> {
@@ -90,10 +99,12 @@ impl Contents for VaultView<'_> {
         record_type: &Name,
         owner: Option<&Name>,
     ) -> Result<bool, HoldingsError> {
-        Ok(self.select(&self.vault.index.unknown_keys, record_type).any(|revision| {
+        let found = self.select(&self.vault.index.unknown_keys, record_type).find(|revision| {
             owner.is_none_or(|owner| *owner == revision.location.owner)
-                && !self.vault.is_written_off(&revision.id.record, self.organisation)
-        }))
+                && !self.has_written_off(&revision.id.record)
+        });
+        self.missed.set(found.map(|revision| revision.id.record));
+        Ok(found.is_some())
     }
 
     fn late_revisions(
@@ -109,6 +120,6 @@ impl Contents for VaultView<'_> {
     }
 
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
-        Ok(self.vault.is_written_off(&id.record, self.organisation))
+        Ok(self.has_written_off(&id.record))
     }
 }

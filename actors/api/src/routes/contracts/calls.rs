@@ -88,7 +88,7 @@ pub async fn simulate(
     signers.extend(endorsers(query.endorsers.as_deref().unwrap_or_default())?);
     let fuel = query.fuel.unwrap_or(MAX_FUEL);
     if !(1..=MAX_FUEL).contains(&fuel) {
-        return Err(wrong("fuel", &fuel.to_string(), format_args!("from 1 to {MAX_FUEL}")));
+        return Err(wrong("fuel", &fuel.to_string(), format_args!("from 1 to {MAX_FUEL}")).into());
     }
     let arguments = arguments(&state, &caller, &request, payload).await?;
     let invoke = checked(Invoke { contract, function, arguments, fuel, needs: None })?;
@@ -206,7 +206,7 @@ fn endorsers(list: &str) -> Result<Vec<Identity>, Problem> {
     if names.len() > MAX_ENDORSEMENTS {
         return Err(Problem::bad_request(format!("endorsers: at most {MAX_ENDORSEMENTS}")));
     }
-    names.into_iter().map(|name| part("endorsers", name)).collect()
+    names.into_iter().map(|name| Ok(part("endorsers", name)?)).collect()
 }
 
 /// Parses the arguments in the body, which may be empty.

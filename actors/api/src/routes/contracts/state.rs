@@ -96,7 +96,8 @@ fn key_in((name, key): (String, String)) -> Result<(Name, String), Problem> {
             "key",
             &key,
             format_args!("1 to {MAX_KEY_BYTES} visible ASCII characters are expected"),
-        ))
+        )
+        .into())
     }
 }
 

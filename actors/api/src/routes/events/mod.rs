@@ -37,6 +37,10 @@ use actix_web::{
 };
 use actix_ws::{CloseCode, CloseReason, Closed, Message, MessageStream, ProtocolError, Session};
 use bytestring::ByteString;
+use minidlt_logic::reads::{
+    query_string::{apply_type, with_conditions},
+    records::{no_type, type_named},
+};
 use minidlt_protocol::{
     proposals::Changes,
     types::{Height, Identity, Name},
@@ -59,10 +63,6 @@ use self::{
 };
 use crate::{
     State, blocking,
-    routes::{
-        query::{apply_type, with_conditions},
-        records::{no_type, type_named},
-    },
     server::{
         auth::{By, Caller},
         integers::{self, Integers},
@@ -157,7 +157,7 @@ pub async fn get(
     if let Some(name) =
         query.record_type.as_ref().filter(|name| !registry.record_types.contains_key(*name))
     {
-        return Err(no_type(name));
+        return Err(no_type(name).into());
     }
     apply_type(
         &mut conditions,

@@ -1,5 +1,6 @@
 //! The revisions of the records of one type, block by block, as frames of an event stream.
 
+use minidlt_logic::reads::records::type_named;
 use minidlt_protocol::{
     keyed::Edit,
     transaction::{id_of, open},
@@ -15,7 +16,7 @@ use minidlt_wire::{
 use super::contract::Scan;
 use crate::{
     State,
-    routes::{contents, records::type_named},
+    routes::contents,
     server::{json::encode, problem::Problem},
 };
 

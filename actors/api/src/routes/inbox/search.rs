@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use actix_web::web;
+use minidlt_logic::reads::{query_string::apply_type, selection::Selection};
 use minidlt_protocol::{
     keyed::{Moment, RecordId},
     types::{Hash, Identity},
@@ -25,8 +26,7 @@ use crate::{
     State,
     routes::{
         proposals::list::asking,
-        query::apply_type,
-        records::selection::Selection,
+        reader::{with_reader, with_view},
         whole::{self, Reading},
     },
     server::problem::Problem,
@@ -63,21 +63,28 @@ struct Cursor {
 
 impl Search {
     fn run(&self) -> Result<Reading<Inbox>, Problem> {
-        let selection = Selection::readable(&self.state, &self.user);
-        selection.read(&self.state, self.as_of.moment, |view, contents| {
-            let duties = Duties { user: &self.user, registry: view.registry };
-            let queries = duties.queries();
-            let private = contents.map(|contents| PrivateSource::new(view, contents));
-            let now = self.state.api.members.ledger_clock().now;
-            let checks = StepChecks::new(&self.user, view, self.as_of.height, now);
-            let mut inbox = self.steps(&duties, &checks, &queries, private.as_ref())?;
-            inbox.proposals = asking(&self.state, &self.user);
-            inbox.acceptances = duties.acceptances();
-            inbox.count = inbox.proposals.len() + inbox.step_count;
-            let types = queries.iter().map(|query| &query.record_type);
-            let hidden = selection.omits(&self.state, view, types, self.as_of.height)?;
-            Ok(Reading { hidden, ..Reading::new(inbox, self.as_of.height, private.as_ref()) })
-        })
+        let selection =
+            with_reader(&self.state, &self.user, |reader| Ok(Selection::readable(reader)))?;
+        with_view(
+            &self.state,
+            &self.user,
+            &selection,
+            self.as_of.moment,
+            |reader, view, contents| {
+                let duties = Duties { user: &self.user, registry: view.registry };
+                let queries = duties.queries();
+                let private = contents.map(|contents| PrivateSource::new(view, contents));
+                let checks = StepChecks::new(&self.user, view, self.as_of.height, reader.node.now);
+                let mut inbox = self.steps(&duties, &checks, &queries, private.as_ref())?;
+                inbox.proposals = asking(&self.state, &self.user);
+                inbox.acceptances = duties.acceptances();
+                inbox.count = inbox.proposals.len() + inbox.step_count;
+                let types = queries.iter().map(|query| &query.record_type);
+                let hidden = selection.omits(reader, types, self.as_of.height)?;
+                let misses = private.map(|private| private.misses());
+                Ok(Reading { hidden, ..Reading::new(inbox, self.as_of.height, misses) })
+            },
+        )
     }
 
     fn steps(

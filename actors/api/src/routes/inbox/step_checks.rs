@@ -3,6 +3,7 @@
 
 use std::cell::Cell;
 
+use minidlt_logic::reads::index::View;
 use minidlt_protocol::{
     advice::{Compute, Formula},
     books::{Balance, BalanceId},
@@ -16,7 +17,7 @@ use minidlt_protocol::{
 };
 use minidlt_wire::{Record, Rows};
 
-use crate::{routes::records::selection::View, server::problem::Problem};
+use crate::server::problem::Problem;
 
 /// Limit: most steps whose checks are tried for one inbox. Further steps are listed untried.
 const MAX_TRIALS: usize = 2_000;

@@ -1,36 +1,19 @@
-//! Compares the rows of a sheet with the records on the ledger. The route only decides what the
-//! caller may read: the comparison itself is in [`minidlt_protocol::comparison`].
-
-use std::collections::{BTreeMap, BTreeSet};
+//! Compares the rows of a sheet with the records on the ledger, once the node knows what that needs.
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_logic::reads::{comparison::Comparison, cursor::as_of};
 use minidlt_protocol::{
-    advice::ViewedRecord,
-    books::{Balance, BalanceId},
-    comparison::{ComparingNode, Request, SignedTypes, compare_keyed, compare_unkeyed, tags_of},
-    detail::ErrorDetail,
-    keyed::{Moment, PrivateBalances},
-    record_type,
+    comparison::{SignedTypes, tags_of},
     registry::RecordType,
-    state::StateError,
-    transaction::{Refusal, open},
-    types::{Hash, Identity, Name},
+    types::{Identity, Name},
 };
-use minidlt_storage::vault::IndexedContents;
-use minidlt_wire::{
-    CompareQuery, ComparedRows, RecordQuery, Rows,
-    limits::{COMPARED_ROWS, PAGE_BYTES, PREPARATION_BYTES},
-};
+use minidlt_wire::{CompareQuery, ComparedRows, RecordQuery, Rows, limits::PREPARATION_BYTES};
 
-use super::{
-    moment,
-    selection::{Selection, with_own},
-    type_named,
-};
 use crate::{
     State,
     routes::{
-        currency, gaps::explain, prepare::with_json, private_books, signed_types::signed_types,
+        currency, prepare::with_json, private_books, reader::with_reader,
+        signed_types::signed_types,
     },
     server::{
         auth::By,
@@ -112,7 +95,6 @@ struct Question {
     caller: Identity,
     record_type: Name,
     query: CompareQuery,
-    /// Whether the type moves private books, and this node has followed their keeper up to now.
     has_books: bool,
     signed_types: SignedTypes,
 }
@@ -130,140 +112,19 @@ impl Question {
         })
     }
 
-    fn compare(&self, asked: Rows) -> Result<ComparedRows, Problem> {
-        let count = asked.rows.len();
-        if count > COMPARED_ROWS {
-            return Err(Problem::payload_too_large(format!(
-                "{count} rows; at most {COMPARED_ROWS} are compared"
-            )));
-        }
-
-        let registry = &*self.state.api.members.registry();
-        let (moment, height) = moment(&self.state, RecordQuery::default())?;
-        let request = Request {
-            caller: &self.caller,
+    fn compare(&self, rows: Rows) -> Result<ComparedRows, Problem> {
+        let api = &self.state.api;
+        let comparison = Comparison {
             record_type: &self.record_type,
-            asked,
-            check_keys: self.query.check_keys.unwrap_or(true),
-            version: self.query.version,
-            registry,
-            height,
-            now: self.state.api.members.ledger_clock().now,
+            query: &self.query,
+            as_of: as_of(&*api.ledger, RecordQuery::default())?,
+            has_books: self.has_books,
+            signed_types: &self.signed_types,
+            proposed_tags: &|record_type| {
+                let proposals = api.proposals.inbox.store.now().all();
+                tags_of(proposals.iter().map(AsRef::as_ref), record_type)
+            },
         };
-
-        let has_no_key =
-            registry.record_types.get(&self.record_type).is_some_and(|found| found.keyed.is_none());
-        if has_no_key && !request.asked.cancel {
-            self.without_key(&request)
-        } else {
-            self.with_key(request, moment)
-        }
-    }
-
-    /// Checks rows of a type without a key. The answer reveals nothing about stored private
-    /// records, so anyone who submits may ask.
-    fn without_key(&self, request: &Request<'_>) -> Result<ComparedRows, Problem> {
-        let found = record_type::active(&self.record_type, request.registry);
-        let found = found.map_err(|refused| Problem::refused(&Refusal::from(refused)))?;
-        let holders = with_own(&self.caller, request.asked.holders.clone())?;
-        Ok(compare_unkeyed(request, found, &holders))
-    }
-
-    /// Compares rows with the keyed records that the caller may read.
-    fn with_key(&self, request: Request<'_>, moment: Moment) -> Result<ComparedRows, Problem> {
-        let Self { state, caller, record_type, .. } = self;
-        let holders = request.asked.holders.clone();
-        let mut selection =
-            Selection::new(state, caller, record_type, holders, Some(request.has_private()))?;
-        if !request.has_private() {
-            selection.include_keys(state, caller);
-        }
-        let requires_public_only =
-            self.signed_types.require_public_only(Some(record_type), request.registry);
-
-        let (definition, rules) = type_named(record_type, request.registry)?;
-        let own = &caller.organisation;
-        let known = private_books::balances(state, own, moment);
-        let balances = (self.has_books && selection.access.is_some())
-            .then_some(&known as &PrivateBalances<'_>);
-
-        selection.read(state, moment, |view, contents| {
-            let mut node = LocalNode {
-                state,
-                own,
-                selection: &selection,
-                contents,
-                balances,
-                requires_public_only,
-                causes: BTreeMap::new(),
-            };
-            compare_keyed(request, definition, rules, view, &mut node)
-        })
-    }
-}
-
-struct LocalNode<'a, 'v> {
-    state: &'a State,
-    own: &'a Name,
-    selection: &'a Selection,
-    contents: Option<&'a IndexedContents<'v>>,
-    balances: Option<&'a PrivateBalances<'a>>,
-    requires_public_only: bool,
-    /// Why contents are missing. Many rows may need the same one.
-    causes: BTreeMap<Hash, ErrorDetail>,
-}
-
-impl ComparingNode for LocalNode<'_, '_> {
-    type Error = Problem;
-    const MAX_READ_BYTES: usize = PAGE_BYTES / 2;
-
-    fn private_balance(&self, id: &BalanceId) -> Result<Option<Balance>, StateError> {
-        self.balances.map_or(Ok(None), |balances| balances(id))
-    }
-
-    fn explain_missing(&mut self) -> Result<Option<ErrorDetail>, Problem> {
-        let Some(id) = self.contents.and_then(IndexedContents::take_missed) else {
-            return Ok(None);
-        };
-        if !self.causes.contains_key(&id) {
-            self.causes.extend(explain(self.state, &id, self.own)?.map(|cause| (id, cause)));
-        }
-        Ok(self.causes.get(&id).cloned())
-    }
-
-    fn proposed_tags(&self, record_type: &Name) -> BTreeMap<Hash, BTreeSet<Identity>> {
-        let proposals = self.state.api.proposals.inbox.store.now().all();
-        tags_of(proposals.iter().map(AsRef::as_ref), record_type)
-    }
-
-    fn signers_of(&self, id: &Hash) -> Result<Vec<Identity>, StateError> {
-        let Some(committed) = self.state.api.ledger.state().committed(id)? else {
-            return Ok(Vec::new());
-        };
-        let (signed, body) = open(committed.transaction.as_slice())
-            .map_err(|error| StateError(format!("transaction {id}: {error}")))?;
-
-        let endorsers = signed.endorsements.into_iter().map(|endorsement| endorsement.endorser);
-        Ok(endorsers.chain([body.author]).collect())
-    }
-
-    fn requires_public_only(&self, _: &Name) -> bool {
-        self.requires_public_only
-    }
-
-    fn shows_holders(&self) -> bool {
-        self.selection.access.is_some()
-    }
-
-    /// Forgets the content that this row lacked, so that it is not blamed for another row's
-    /// failure.
-    fn finish_row(&mut self) {
-        if let Some(contents) = self.contents {
-            contents.take_missed();
-        }
-    }
-
-    fn log_read(&self, found: &ViewedRecord) {
-        self.selection.log(found);
+        with_reader(&self.state, &self.caller, |reader| comparison.run(reader, rows))
     }
 }

@@ -2,6 +2,11 @@
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
+use minidlt_logic::reads::{
+    Reader, Reading,
+    cursor::as_of,
+    index::{AsOf, View},
+};
 use minidlt_protocol::{
     advice::ViewedRecord,
     keyed::{Edit, Moment, RecordTable, Revision, changes, keyed_type},
@@ -17,10 +22,10 @@ use minidlt_wire::{
     limits::{PAGE_BYTES, PAGE_REVISIONS},
 };
 
-use super::{Target, complete, moment, selection::View};
+use super::{Target, complete};
 use crate::{
     State,
-    routes::whole::{self, Reading},
+    routes::whole,
     server::{
         auth::By,
         completeness,
@@ -42,18 +47,18 @@ pub async fn get(
 ) -> Result<HttpResponse, Problem> {
     let completeness = completeness::of(&request);
     let query: RevisionsQuery = query(request.query_string())?;
-    let target = Target::new(path.into_inner(), &caller.identity)?;
     let target =
-        target.held_by(&state, &caller.identity, query.holders.as_deref(), query.private)?;
+        Target::new(&state, &caller.identity, path, query.holders.as_deref(), query.private)?;
     let after = query.after.unwrap_or_default();
     let limit = page_limit(query.limit, PAGE_REVISIONS, PAGE_REVISIONS)?;
 
-    let (moment, height) = moment(&state, RecordQuery::default())?;
+    let AsOf { moment, height } = as_of(&*state.api.ledger, RecordQuery::default())?;
     let read = move |state: &State| {
-        target.selection.read(state, moment, |view, contents| {
-            let mut history = History { target: &target, view, contents, gaps: Vec::new() };
+        target.read(state, moment, |reader, view, contents| {
+            let mut history =
+                History { target: &target, state, reader, view, contents, gaps: Vec::new() };
             let subject = history.subject(height)?;
-            let page = page(state, &mut history, &subject, after, limit)?;
+            let page = page(&mut history, &subject, after, limit)?;
             Ok(Reading { gaps: history.gaps, ..Reading::new(page, height, None) })
         })
     };
@@ -65,6 +70,8 @@ pub async fn get(
 /// Reads the revisions of a record, and notes those that are missing.
 struct History<'a> {
     target: &'a Target,
+    state: &'a State,
+    reader: &'a Reader<'a>,
     view: &'a View<'a>,
     contents: Option<&'a IndexedContents<'a>>,
     gaps: Vec<Gap>,
@@ -83,7 +90,8 @@ impl History<'_> {
         {
             return Ok(Subject::Missing(held.into()));
         }
-        Ok(Subject::Current(self.target.find(self.view, self.contents, (height, false))?.into()))
+        let found = self.target.find(self.reader, self.view, self.contents, (height, false))?;
+        Ok(Subject::Current(found.into()))
     }
 
     fn revision(
@@ -103,17 +111,18 @@ impl History<'_> {
     fn show(&mut self, found: ViewedRecord) -> Result<Record, Problem> {
         let other_owners = self.target.other_owners(self.view, &found)?;
         let found = self.available(complete(self.view, found.clone()))?.unwrap_or(found);
-        Ok(Record { other_owners, ..self.target.selection.show(found) })
+        Ok(Record { other_owners, ..self.target.selection.show(self.reader, found) })
     }
 
     /// Passes on the result of a read. If the read failed because this node lacks a private
     /// content, notes that content in `gaps` and returns `None`.
     fn available<T>(&mut self, read: Result<T, HoldingsError>) -> Result<Option<T>, Problem> {
         if matches!(read, Err(HoldingsError::Refused(PrivateRefused::NotHere)))
-            && let Some(access) = &self.target.selection.access
             && let Some(id) = self.contents.and_then(IndexedContents::take_missed)
         {
-            self.gaps.push(access.view().gap(id, Some(&self.target.record_type))?);
+            let written_off =
+                self.state.api.vault.is_written_off(&id, self.reader.organisation())?;
+            self.gaps.push(Gap::new(id, Some(self.target.record_type.clone()), written_off));
             return Ok(None);
         }
         Ok(Some(read?))
@@ -123,7 +132,6 @@ impl History<'_> {
 /// Returns one page of the revisions that follow number `after`. It skips revisions that are
 /// missing, or were not for this organisation. The revision after a skipped one shows no changes.
 fn page(
-    state: &State,
     history: &mut History<'_>,
     subject: &Subject,
     after: u64,
@@ -131,7 +139,10 @@ fn page(
 ) -> Result<RecordHistory, Problem> {
     let json = |found: &ViewedRecord| found.revision.content.to_json().unwrap_or_default();
     let before = history.revision(subject, after)?;
-    let mut before = before.as_ref().inspect(|found| history.target.selection.log(found)).map(json);
+    let mut before = before
+        .as_ref()
+        .inspect(|found| history.target.selection.log(history.reader, found))
+        .map(json);
     let last = match subject {
         Subject::Current(current) => current.revision.revision,
         Subject::Missing(held) => held.last.revision,
@@ -153,7 +164,7 @@ fn page(
         let content = json(&found);
         let size = found.revision.content.as_bytes().len();
         let changes = before.map(|before| changes(&before, &content)).unwrap_or_default();
-        let (endorsers, read) = endorsers(state, &found.revision)?.unzip();
+        let (endorsers, read) = endorsers(history.state, &found.revision)?.unzip();
 
         // `bytes` bounds both the work and the size of the answer. A private revision costs more,
         // because completing it reads all earlier revisions.

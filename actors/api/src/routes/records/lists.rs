@@ -3,39 +3,28 @@
 use std::collections::BTreeSet;
 
 use actix_web::{HttpRequest, HttpResponse, web};
+use minidlt_logic::reads::{
+    Reader, Reading, cursor::Pages, records::ListRequest, selection::Selection,
+};
 use minidlt_protocol::{advice::ViewedRecord, registry::Registry, types::Name};
 use minidlt_storage::index::{
     PrivateSource,
     links::{self, Link, LinkQuery},
-    records,
 };
 use minidlt_wire::{
-    Direction, Directions, LinksQuery, RecordLink, RecordLinks, RecordPage, RecordQuery,
-    RecordsQuery,
-    limits::{
-        DEFAULT_PAGE_LINKS, DEFAULT_PAGE_RECORDS, INDEX_WAIT, PAGE_LINKS, PAGE_RECORDS,
-        WALKED_RECORDS,
-    },
+    Direction, Directions, LinksQuery, RecordLink, RecordLinks, RecordQuery,
+    limits::{DEFAULT_PAGE_LINKS, INDEX_WAIT, PAGE_LINKS, WALKED_RECORDS},
 };
 
-use super::{
-    Target,
-    cursor::Pages,
-    references::Names,
-    selection::{Selection, may_have_private, named},
-    type_named,
-};
+use super::Target;
 use crate::{
     State,
-    routes::{
-        query::{apply_type, with_conditions},
-        whole::{self, Reading},
-    },
+    routes::{reader::with_reader, whole},
     server::{
         auth::By,
         completeness,
         json::encode,
-        parameters::{page_limit, part, query, wrong},
+        parameters::{page_limit, query, wrong},
         problem::Problem,
         turns::in_turn,
     },
@@ -47,61 +36,16 @@ pub async fn of_type(
     path: web::Path<String>,
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
-    let record_type: Name = part("type", &path)?;
     let completeness = completeness::of(&request);
-    let (
-        RecordsQuery { owner, cancelled, height, time, limit, after, holders, private, .. },
-        mut conditions,
-    ) = with_conditions(request.query_string())?;
-    let limit = page_limit(limit, DEFAULT_PAGE_RECORDS, PAGE_RECORDS)?;
-    let selection = Selection::new(
-        &state,
-        &caller.identity,
-        &record_type,
-        named(holders.as_deref())?,
-        private.or(Some(true)),
-    )?;
-    let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
-    let registry = state.api.members.registry();
-    apply_type(&mut conditions, Some(&record_type), &registry)?;
-    let names = Names::widen(&mut conditions, type_named(&record_type, &registry)?.1, &registry);
-    let as_of = pages.as_of;
-    if !conditions.is_empty()
-        || selection.depends_on_shares(&state.api.ledger.state(), &record_type)?
-    {
-        state.api.index.reach(Some(as_of.height), INDEX_WAIT).await;
+    let list = with_reader(&state, &caller.identity, |reader| {
+        ListRequest::parse(reader, &path, request.query_string())
+    })?;
+    if list.awaited_block.is_some() {
+        state.api.index.reach(list.awaited_block, INDEX_WAIT).await;
     }
-    let asked = records::RecordQuery {
-        record_type,
-        as_of,
-        conditions,
-        owner,
-        with_cancelled: cancelled == Some(true),
-    };
-    let own = caller.identity.organisation.clone();
-    let read = move |state: &State| {
-        selection.read(state, as_of.moment, |view, contents| {
-            let private_omitted = (private == Some(false)).then(|| {
-                may_have_private((view.reader, view.registry), [&asked.record_type], &own)
-            });
-            let private_omitted = private_omitted.transpose()?;
-            let private = contents.map(|contents| PrivateSource::new(view, contents));
-            let page = state.api.index.records(
-                &asked,
-                pages.begin.as_ref().map(|(id, _)| id),
-                limit,
-                private.as_ref(),
-            )?;
-            let records = page.records.into_iter().filter(|found| names.are_in(&found.revision));
-            let records = records.map(|found| selection.show(found)).collect();
-            let next = page.next.map(|id| pages.cursor((id, false)));
-            let page =
-                RecordPage { height: as_of.height, records, next, lacking: None, private_omitted };
-            let hidden = selection.omits(state, view, [&asked.record_type], as_of.height)?;
-            Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
-        })
-    };
 
+    let user = caller.identity.clone();
+    let read = move |state: &State| with_reader(state, &user, |reader| list.page(reader));
     let turns = &state.questions;
     let mut page = whole::answer(&state, turns, &caller.identity, completeness, read).await?;
     page.answer.lacking = page.gaps.lacking();
@@ -117,14 +61,16 @@ pub async fn links(
     let completeness = completeness::of(&request);
     let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
         query(request.query_string())?;
-    let target = Target::new(path.into_inner(), &caller.identity)?;
     let target =
-        target.held_by(&state, &caller.identity, holders.as_deref(), private.or(Some(true)))?;
+        Target::new(&state, &caller.identity, path, holders.as_deref(), private.or(Some(true)))?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
     if depth == Some(0) {
-        return Err(wrong("depth", "0", "from 1 on; leave it out for any depth"));
+        return Err(wrong("depth", "0", "from 1 on; leave it out for any depth").into());
     }
-    let pages: Pages = Pages::of(&state, &request, RecordQuery { height, time }, after.as_deref())?;
+    let path: Vec<_> = request.match_info().iter().collect();
+    let when = RecordQuery { height, time };
+    let pages: Pages =
+        Pages::of(&*state.api.ledger, &path, request.query_string(), when, after.as_deref())?;
     let as_of = pages.as_of;
     let direction = direction.unwrap_or_default();
     if direction != Directions::Out {
@@ -136,8 +82,8 @@ pub async fn links(
         Directions::Both => [links::Direction::Out, links::Direction::In].into(),
     };
     let read = move |state: &State| {
-        target.selection.read(state, as_of.moment, |view, contents| {
-            let found = target.find(view, contents, (as_of.height, time.is_some()))?;
+        target.read(state, as_of.moment, |reader, view, contents| {
+            let found = target.find(reader, view, contents, (as_of.height, time.is_some()))?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let depth = depth.unwrap_or(u32::MAX);
             let asked = LinkQuery {
@@ -155,14 +101,16 @@ pub async fn links(
             let next = page
                 .next
                 .map(|(direction, id)| pages.cursor((id, direction == links::Direction::In)));
-            let links = page.links.into_iter().map(|link| shown(link, &target.selection)).collect();
-            let record = target.show(view, found)?;
+            let links =
+                page.links.into_iter().map(|link| shown(link, reader, &target.selection)).collect();
+            let record = target.show(reader, view, found)?;
             let page = RecordLinks { height: as_of.height, record, links, next, lacking: None };
             let referring = referring_types(view.registry);
             // Public records name no private ones.
             let hidden = direction != Directions::Out
-                && target.selection.omits(state, view, referring, as_of.height)?;
-            Ok(Reading { hidden, ..Reading::new(page, as_of.height, private.as_ref()) })
+                && target.selection.omits(reader, referring, as_of.height)?;
+            let misses = private.map(|private| private.misses());
+            Ok(Reading { hidden, ..Reading::new(page, as_of.height, misses) })
         })
     };
 
@@ -178,6 +126,7 @@ fn referring_types(registry: &Registry) -> impl Iterator<Item = &Name> {
 
 fn shown(
     Link { direction, depth, via, id, revision, private }: Link,
+    reader: &Reader<'_>,
     selection: &Selection,
 ) -> RecordLink {
     let direction = match direction {
@@ -188,6 +137,6 @@ fn shown(
         direction,
         depth,
         via,
-        record: selection.show(ViewedRecord { id, revision, private }),
+        record: selection.show(reader, ViewedRecord { id, revision, private }),
     }
 }

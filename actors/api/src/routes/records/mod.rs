@@ -1,112 +1,53 @@
-//! The routes of keyed records, and their shared code, which finds the type, the moment and the
-//! record that a request refers to.
+//! The routes of keyed records, and their shared code, which finds the record that a request refers
+//! to.
 
 pub mod compare;
-pub mod cursor;
 pub mod history;
 pub mod lists;
-mod references;
-pub mod selection;
 
 use actix_web::{HttpResponse, http::header, web};
+pub use minidlt_logic::reads::selection;
+use minidlt_logic::reads::{
+    Reader,
+    cursor::as_of,
+    index::{AsOf, View},
+    records::{ambiguous, check_one_reading, type_named},
+};
 use minidlt_protocol::{
     advice::ViewedRecord,
     inventory::Gaps,
-    keyed::{
-        Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, keyed_type, split_name,
-    },
+    keyed::{Lookup, Moment, RecordId, Revisions as _, check_key, check_spelling, split_name},
     private::PrivateRefused,
     private_keyed::{HeldRecord, HoldingsError, Scope, Standing},
     record_proof::{MAX_PROVEN_OWNERS, ProveError, RecordProof},
-    registry::{KeyRules, RecordType, Registry},
+    registry::{RecordType, Registry},
     statement::RecordName,
-    transaction::Refusal,
     types::{Height, Identity, Name},
 };
 use minidlt_storage::vault::IndexedContents;
-use minidlt_wire::{OneRecordQuery, ProblemKind, Record, RecordProofQuery, RecordQuery};
+use minidlt_wire::{OneRecordQuery, Record, RecordProofQuery, RecordQuery};
 
-use self::selection::{Selection, View, listed, named};
-use super::wait;
+use self::selection::{Selection, named};
+use super::{
+    reader::{with_reader, with_view},
+    wait,
+};
 use crate::{
     State,
     server::{
         auth::By,
         json::encode,
-        parameters::{Query, check_time, part, wrong},
+        parameters::{Query, part, wrong},
         problem::Problem,
         turns::{in_turn, made_in_turn},
     },
 };
 
-/// Looks up a record type and its key rules. Fails if the type is unknown or has no key.
-pub fn type_named<'a>(
-    name: &Name,
-    registry: &'a Registry,
-) -> Result<(&'a RecordType, &'a KeyRules), Problem> {
-    keyed_type(name, registry).map_err(|refused| {
-        if registry.record_types.contains_key(name) {
-            Problem::refused(&Refusal::from(refused))
-        } else {
-            no_type(name)
-        }
-    })
-}
-
-pub fn no_type(name: &Name) -> Problem {
-    Problem::not_found(format!("there is no record type '{name}'"))
-}
-
-pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Problem {
-    let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
-    let detail =
-        format!("several organisations have a {record_type} {name}; ask for one of {names}");
-    Problem::new(ProblemKind::AmbiguousKey, detail)
-}
-
-/// Refuses a name that is both `KEY@OWNER` and the key of one of the caller's own records.
-pub fn check_one_reading(
-    view: &View<'_>,
-    record_type: &Name,
-    name: &str,
-    own: &Name,
-) -> Result<(), Problem> {
-    let Some(id) = view.other_reading(record_type, name, own)? else { return Ok(()) };
-    let detail = format!(
-        "{name} has two readings: as KEY@OWNER, and as the key of your own {record_type}; for that \
-         record, write {}",
-        id.name()
-    );
-    Err(Problem::new(ProblemKind::AmbiguousKey, detail))
-}
-
-/// Returns the requested moment (by default the head's), and the height of the last block that can
-/// affect the answer.
-fn moment(
-    state: &State,
-    RecordQuery { height, time }: RecordQuery,
-) -> Result<(Moment, Height), Problem> {
-    let head = state.api.ledger.head();
-    let latest = Moment { created: head.created, height: head.height };
-    check_time("time", time)?;
-
-    match (height, time) {
-        (Some(_), Some(_)) => Err(Problem::bad_request("height with time: give one of them")),
-        (Some(height), None) if height > head.height => {
-            Err(Problem::no_such_block(height, head.height))
-        }
-        (Some(height), None) => Ok((state.api.ledger.moment(height)?, height)),
-        (None, time) => {
-            Ok((time.map_or(latest, |time| latest.min(Moment::after(time))), head.height))
-        }
-    }
-}
-
-/// The record that a request's path names, with the caller's organisation and access.
+/// The record that a request's path names, with the caller and its access.
 pub(super) struct Target {
     pub record_type: Name,
     name: String,
-    own: Name,
+    caller: Identity,
     selection: Selection,
 }
 
@@ -139,24 +80,29 @@ fn lacking(contents: Option<&IndexedContents<'_>>) -> String {
 }
 
 impl Target {
-    pub fn new((record_type, name): (String, String), caller: &Identity) -> Result<Self, Problem> {
-        let own = caller.organisation.clone();
-        let selection = Selection::default();
-        Ok(Self { record_type: part("type", &record_type)?, name, own, selection })
-    }
-
-    /// Applies the parameters `holders` and `private`.
-    pub fn held_by(
-        self,
+    /// `holders` and `private` are the parameters with these names.
+    pub fn new(
         state: &State,
         caller: &Identity,
+        path: web::Path<(String, String)>,
         holders: Option<&str>,
         private: Option<bool>,
     ) -> Result<Self, Problem> {
-        Ok(Self {
-            selection: Selection::new(state, caller, &self.record_type, named(holders)?, private)?,
-            ..self
-        })
+        let (record_type, name) = path.into_inner();
+        let record_type = part("type", &record_type)?;
+        let selection = with_reader(state, caller, |reader| {
+            Selection::new(reader, &record_type, named(holders)?, private)
+        })?;
+        Ok(Self { record_type, name, caller: caller.clone(), selection })
+    }
+
+    fn read<T>(
+        &self,
+        state: &State,
+        moment: Moment,
+        read: impl FnOnce(&Reader<'_>, &View<'_>, Option<&IndexedContents<'_>>) -> Result<T, Problem>,
+    ) -> Result<T, Problem> {
+        with_view(state, &self.caller, &self.selection, moment, read)
     }
 
     /// Returns the other organisations that own a record with this key, if the request named no
@@ -173,7 +119,8 @@ impl Target {
         view: &View<'_>,
         contents: Option<&IndexedContents<'_>>,
     ) -> Result<Option<(RecordId, Option<HeldRecord>)>, Problem> {
-        let Self { record_type, name, own, .. } = self;
+        let Self { record_type, name, caller, .. } = self;
+        let own = &caller.organisation;
         let (RecordType { schema, .. }, rules) = type_named(record_type, view.registry)?;
         let (key, _) = split_name(name, rules, view.registry);
         check_key(key).map_err(|why| wrong("key", name, format_args!("it {why}")))?;
@@ -195,14 +142,14 @@ impl Target {
                 }
                 Ok(None)
             }
-            Lookup::Ambiguous(ids) => Err(ambiguous(record_type, name, &ids)),
+            Lookup::Ambiguous(ids) => Err(ambiguous(record_type, name, &ids).into()),
         }
     }
 
     /// Builds the "not found" error, with hints on why the record may exist nonetheless.
     fn absent(
         &self,
-        view: &View<'_>,
+        reader: &Reader<'_>,
         contents: Option<&IndexedContents<'_>>,
         (height, is_time): (Height, bool),
     ) -> Problem {
@@ -211,11 +158,12 @@ impl Target {
         let held = if holders.is_empty() {
             String::new()
         } else {
-            format!(" that exactly {} hold", listed(holders))
+            let names: Vec<_> = holders.iter().map(Name::as_str).collect();
+            format!(" that exactly {} hold", names.join(", "))
         };
 
         let Self { record_type, name, .. } = self;
-        let hint = match self.selection.hint(view, record_type) {
+        let hint = match self.selection.hint(reader, record_type) {
             Ok(hint) => hint,
             Err(error) => return error.into(),
         };
@@ -231,6 +179,7 @@ impl Target {
     /// and whether the request gave a time.
     fn find(
         &self,
+        reader: &Reader<'_>,
         view: &View<'_>,
         contents: Option<&IndexedContents<'_>>,
         when: (Height, bool),
@@ -240,22 +189,27 @@ impl Target {
             Some((id, None)) => view.get(&id)?,
             None => None,
         };
-        found.ok_or_else(|| self.absent(view, contents, when))
+        found.ok_or_else(|| self.absent(reader, contents, when))
     }
 
-    fn show(&self, view: &View<'_>, found: ViewedRecord) -> Result<Record, Problem> {
+    fn show(
+        &self,
+        reader: &Reader<'_>,
+        view: &View<'_>,
+        found: ViewedRecord,
+    ) -> Result<Record, Problem> {
         let other_owners = self.other_owners(view, &found)?;
-        Ok(Record { other_owners, ..self.selection.show(complete(view, found)?) })
+        Ok(Record { other_owners, ..self.selection.show(reader, complete(view, found)?) })
     }
 
     /// How a statement names the record, and the fields that hold its key. A purged record still
     /// has a history.
     pub fn for_statement(&self, state: &State) -> Result<(RecordName, Vec<String>), Problem> {
-        let (moment, height) = moment(state, RecordQuery::default())?;
-        self.selection.read(state, moment, |view, contents| {
+        let AsOf { moment, height } = as_of(&*state.api.ledger, RecordQuery::default())?;
+        self.read(state, moment, |reader, view, contents| {
             let (id, held) = self
                 .identify(view, contents)?
-                .ok_or_else(|| self.absent(view, contents, (height, false)))?;
+                .ok_or_else(|| self.absent(reader, contents, (height, false)))?;
             let Some(HeldRecord { scope: Scope { record_type, holders }, tag, .. }) = held else {
                 return Ok((RecordName::Public(id), vec![]));
             };
@@ -274,7 +228,7 @@ impl Target {
         let head = ledger.head();
         let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
 
-        self.selection.read(state, ledger.moment(certified)?, |view, contents| {
+        self.read(state, ledger.moment(certified)?, |reader, view, contents| {
             let (_, rules) = type_named(&self.record_type, view.registry)?;
             let ids = match (self.identify(view, contents)?, contents) {
                 (Some((_, Some(held))), Some(contents)) => {
@@ -290,13 +244,13 @@ impl Target {
                     let disclose = minidlt_parse::names::of_parameter(disclose);
                     let (proof, id) =
                         RecordProof::of_private(&**view.reader, head, &held, contents, &disclose)?;
-                    self.selection.access.iter().for_each(|access| access.log(&id));
+                    (reader.log)(&id);
                     return Ok(proof);
                 }
                 (Some((id, _)), _) => vec![id],
                 // The absence of a private record cannot be proven.
                 _ if !view.holders.is_empty() || rules.is_all_private() => {
-                    return Err(self.absent(view, contents, (certified, false)));
+                    return Err(self.absent(reader, contents, (certified, false)));
                 }
                 _ => self.candidates(view.registry)?,
             };
@@ -309,7 +263,7 @@ impl Target {
     fn candidates(&self, registry: &Registry) -> Result<Vec<RecordId>, Problem> {
         let (_, rules) = type_named(&self.record_type, registry)?;
         let (key, owner) = split_name(&self.name, rules, registry);
-        let owners = match owner.as_ref().or(rules.common.then_some(&self.own)) {
+        let owners = match owner.as_ref().or(rules.common.then_some(&self.caller.organisation)) {
             Some(only) => vec![only],
             None => registry.organisations.keys().collect(),
         };
@@ -318,7 +272,8 @@ impl Target {
                 "key",
                 key,
                 "too many organisations might have it; name one, as in KEY@OWNER",
-            ));
+            )
+            .into());
         }
 
         Ok(owners
@@ -334,14 +289,14 @@ pub async fn get(
     path: web::Path<(String, String)>,
     Query(OneRecordQuery { height, time, holders, private }): Query<OneRecordQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let target = Target::new(&state, &caller.identity, path, holders.as_deref(), private)?;
     let reading = state.clone();
-    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
 
     in_turn(&state.shown, &caller.identity, move || {
-        let (moment, height) = moment(&reading, RecordQuery { height, time })?;
-        target.selection.read(&reading, moment, |view, contents| {
-            encode(&target.show(view, target.find(view, contents, (height, time.is_some()))?)?)
+        let AsOf { moment, height } = as_of(&*reading.api.ledger, RecordQuery { height, time })?;
+        target.read(&reading, moment, |reader, view, contents| {
+            let found = target.find(reader, view, contents, (height, time.is_some()))?;
+            encode(&target.show(reader, view, found)?)
         })
     })
     .await
@@ -353,9 +308,8 @@ pub async fn proof(
     path: web::Path<(String, String)>,
     Query(RecordProofQuery { holders, private, disclose }): Query<RecordProofQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let target = Target::new(path.into_inner(), &caller.identity)?;
+    let target = Target::new(&state, &caller.identity, path, holders.as_deref(), private)?;
     let reading = state.clone();
-    let target = target.held_by(&state, &caller.identity, holders.as_deref(), private)?;
     let file = format!("attachment; filename=\"{}.proof.json\"", target.record_type);
 
     wait::certified(&state).await;

@@ -80,9 +80,9 @@ impl SignInRequest {
         let read =
             read.map_err(|_| Problem::request_timeout("the body did not come in time; try again"))?;
         let read = read.map_err(|_| Problem::body_too_large(SIGN_IN_BYTES))?;
-        parameters::json(
-            &read.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?,
-        )
+        let body =
+            read.map_err(|error| Problem::bad_request(format!("the body broke off: {error}")))?;
+        Ok(parameters::json(&body)?)
     }
 
     fn ticket(&self) -> Option<Ticket> {

@@ -141,7 +141,7 @@ fn check(world: &World, vault: &Vault, model: &Model, lacking: Option<usize>) ->
         contents.locate(&deal(), &key(1)).unwrap().len(),
         usize::from(model.contains_key(&1))
     );
-    let missing = contents.lacking().max(private.unnamed_gaps());
+    let missing = contents.lacking().max(private.misses().unnamed);
     assert_eq!((missing > 0).then_some(missing), lacking);
     assert_eq!(contents.lacks_held(&deal()).unwrap(), lacking.is_some());
     looked_at

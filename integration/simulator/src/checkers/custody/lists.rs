@@ -37,6 +37,10 @@ pub fn check_all(census: &Census<'_>) -> Result<Option<Violation>> {
 
 /// Lists one type as one member.
 pub fn check(record_type: &str, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
+    if census.world.network.reader_of(&member.name()).is_none() {
+        return Ok(None);
+    }
+
     let name: Name = convert(record_type)?;
     let list = |query| census.world.network.list_records(&member.name(), &name, query);
     let (page, is_refused) = match list("cancelled=true") {

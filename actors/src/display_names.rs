@@ -6,8 +6,6 @@
 //! ```
 //!
 //! A node also tells what it has when another connects, and once a minute: a message may be lost.
-//! Messages only note what is to be done. That is done in rounds, one at a time, so no node can
-//! make this one work more by sending more.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,32 +17,30 @@ use std::{
 use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture,
 };
-use actix_rt::task::spawn_blocking;
 use minidlt_protocol::{
     display_names::{NameMessage, Naming, SignedNaming},
     limits::MAX_MEMBERS,
-    message::{Content, Recipient as To},
+    message::Content,
     types::{Hash, Identity, Name},
 };
 use minidlt_services::{
-    clock,
+    blocking, clock,
     members::Members,
     messages::{
         display_names::SetDisplayName,
-        network::{Class, FromPeer, PeerChanged},
+        network::{FromPeer, PeerChanged},
         signer::{SignMessage, SignNaming},
         sync::Progress,
     },
     metrics::{Metrics, count},
 };
-use minidlt_storage::{display_names::NameStore, fatal};
+use minidlt_storage::display_names::NameStore;
 use tokio::sync::{Mutex, watch};
+
+use crate::gossip::{Messages, Round, run_rounds};
 
 /// How often other nodes are told what this one has, even without a change.
 const TELL_EVERY: Duration = Duration::from_secs(60);
-/// Limit: least time between two rounds about display names. In each, another node gets at most one
-/// answer.
-const ROUND_PAUSE: Duration = Duration::from_millis(200);
 /// Limit: display names after which an answer takes no further organisation. The rest follows in
 /// the next round.
 const ANSWER_NAMINGS: usize = 1_024;
@@ -71,7 +67,6 @@ pub struct DisplayNames {
     connected: BTreeMap<Identity, Exchange>,
     /// Held while a user's change is made, so that others wait without a thread.
     setting: Arc<Mutex<()>>,
-    is_in_round: bool,
     /// There is something for the next round.
     is_due: bool,
 }
@@ -95,7 +90,7 @@ impl Links {
         let store = self.store.clone();
         let origin = self.origin;
         let registry = self.members.registry();
-        let kept = spawn_blocking(move || {
+        let kept = blocking::or_stop(move || {
             store.change(|namings| {
                 for list in lists {
                     let news = namings.verify_news(list, &origin, &registry, clock::now());
@@ -104,7 +99,7 @@ impl Links {
                 namings.forget_removed(&registry);
             })
         });
-        kept.await.unwrap_or_else(|error| fatal::stop(error))
+        kept.await
     }
 
     /// One at a time, so that no vote waits for many.
@@ -142,55 +137,27 @@ impl Links {
 
 impl DisplayNames {
     pub fn new(links: Links) -> Self {
-        Self {
-            links,
-            connected: BTreeMap::new(),
-            setting: Arc::default(),
-            is_in_round: false,
-            is_due: false,
-        }
+        Self { links, connected: BTreeMap::new(), setting: Arc::default(), is_due: false }
     }
 
-    fn soon(&mut self, ctx: &mut Context<Self>) {
-        self.is_due = true;
-        if !mem::replace(&mut self.is_in_round, true) {
-            ctx.run_later(ROUND_PAUSE, Self::round);
+    fn round(&mut self) -> Round<Self> {
+        if !mem::take(&mut self.is_due) {
+            return None;
         }
-    }
 
-    fn round(&mut self, ctx: &mut Context<Self>) {
-        self.is_due = false;
         let offered =
             self.connected.values_mut().map(|exchange| mem::take(&mut exchange.offered)).collect();
         let taken = self.links.clone().take_and_renew(offered).into_actor(self);
-        let sent = taken.then(|(), actor, _| {
-            let messages = actor.messages();
-            let signer = actor.links.signer.clone();
-            let sent = async move {
-                for (peer, message) in messages {
-                    let recipient = To::One(peer);
-                    let content = Content::DisplayNames(message);
-                    let _ended =
-                        signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
-                }
-            };
-            sent.into_actor(actor)
-        });
-        ctx.spawn(sent.map(|(), actor, ctx| {
-            actor.is_in_round = false;
-            if actor.is_due {
-                actor.soon(ctx);
-            }
-        }));
+        Some(Box::pin(taken.map(|(), actor, _| actor.messages())))
     }
 
     /// What each node is told, asked and answered in this round.
-    fn messages(&mut self) -> Vec<(Identity, NameMessage)> {
+    fn messages(&mut self) -> Messages {
         let namings = self.links.store.now();
         let mut messages = Vec::new();
         let own = namings.digests();
         for (peer, exchange) in &mut self.connected {
-            let mut send = |message| messages.push((peer.clone(), message));
+            let mut send = |message| messages.push((peer.clone(), Content::DisplayNames(message)));
             if exchange.told != own {
                 exchange.told.clone_from(&own);
                 send(NameMessage::Have(own.clone()));
@@ -236,7 +203,7 @@ impl DisplayNames {
         };
         ctx.spawn(news.into_actor(self).map(|(goes_on, members, progress), actor, ctx| {
             actor.connected.values_mut().for_each(|exchange| exchange.is_asked = false);
-            actor.soon(ctx);
+            actor.is_due = true;
             if goes_on {
                 actor.follow(members, progress, ctx);
             }
@@ -249,9 +216,10 @@ impl Actor for DisplayNames {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         self.follow(self.links.members.clone(), self.links.progress.clone(), ctx);
-        ctx.run_interval(TELL_EVERY, |actor, ctx| {
+        run_rounds(self.links.signer.clone(), Self::round, ctx);
+        ctx.run_interval(TELL_EVERY, |actor, _| {
             actor.connected.values_mut().for_each(|exchange| exchange.told.clear());
-            actor.soon(ctx);
+            actor.is_due = true;
         });
     }
 }
@@ -278,8 +246,8 @@ impl Handler<SetDisplayName> for DisplayNames {
                 )),
             }
         };
-        Box::pin(set.into_actor(self).map(|set, actor, ctx| {
-            actor.soon(ctx);
+        Box::pin(set.into_actor(self).map(|set, actor, _| {
+            actor.is_due = true;
             set
         }))
     }
@@ -288,10 +256,10 @@ impl Handler<SetDisplayName> for DisplayNames {
 impl Handler<PeerChanged> for DisplayNames {
     type Result = ();
 
-    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, ctx: &mut Self::Context) {
+    fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
         if connected {
             self.connected.insert(peer, Exchange::default());
-            self.soon(ctx);
+            self.is_due = true;
         } else {
             self.connected.remove(&peer);
         }
@@ -301,11 +269,7 @@ impl Handler<PeerChanged> for DisplayNames {
 impl Handler<FromPeer<NameMessage>> for DisplayNames {
     type Result = ();
 
-    fn handle(
-        &mut self,
-        FromPeer { peer, content }: FromPeer<NameMessage>,
-        ctx: &mut Self::Context,
-    ) {
+    fn handle(&mut self, FromPeer { peer, content }: FromPeer<NameMessage>, _: &mut Self::Context) {
         let Some(exchange) = self.connected.get_mut(&peer) else { return };
         match content {
             NameMessage::Have(has) if has.len() <= MAX_MEMBERS => {
@@ -321,6 +285,6 @@ impl Handler<FromPeer<NameMessage>> for DisplayNames {
             }
             _ => return count(&self.links.metrics.messages_refused, TOO_MANY_NAMES),
         }
-        self.soon(ctx);
+        self.is_due = true;
     }
 }

@@ -26,6 +26,7 @@ pub mod endorsement;
 mod fair_queue;
 mod farewell;
 pub mod frame;
+mod gossip;
 pub mod listen;
 pub mod listener;
 pub mod logins;

@@ -2,14 +2,14 @@
 //! believed.
 //!
 //! Each node tells the hashes of its buckets when they change, and sends the buckets that differ
-//! from the other's. That is done in rounds, so more messages make no more work.
+//! from the other's.
 
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
 use minidlt_protocol::{
     merkle,
-    message::{Content, LoginMessage, Recipient as To},
+    message::{Content, LoginMessage},
     types::{Hash, Identity},
 };
 pub use minidlt_services::logins::{LoginError, LoginStore, Logins};
@@ -17,13 +17,14 @@ use minidlt_services::{
     blocking,
     members::Members,
     messages::{
-        network::{Class, FromPeer, PeerChanged},
+        network::{FromPeer, PeerChanged},
         signer::SignMessage,
     },
 };
 use tokio::sync::watch;
 
-const ROUND_PAUSE: Duration = Duration::from_millis(200);
+use crate::gossip::{Messages, Round, run_rounds};
+
 /// A message may be lost.
 const REPEAT_EVERY: Duration = Duration::from_secs(30);
 
@@ -62,11 +63,11 @@ impl LoginExchange {
         }
     }
 
-    fn round(&mut self, ctx: &mut Context<Self>) {
+    fn round(&mut self) -> Round<Self> {
         if self.siblings.is_empty() || !self.changes.borrow_and_update().has_changed() {
-            ctx.run_later(ROUND_PAUSE, Self::round);
-            return;
+            return None;
         }
+
         let store = self.store.clone();
         let received = mem::take(&mut self.received);
         let merged = blocking::or_stop(move || {
@@ -79,20 +80,10 @@ impl LoginExchange {
                 .map(|bucket| (merkle::leaf_hash(&bucket), bucket))
                 .collect::<Vec<_>>()
         });
-        let sent = merged.into_actor(self).then(|buckets, actor, _| {
-            let messages = actor.messages(&buckets);
-            let signer = actor.signer.clone();
-            let sent = async move {
-                for message in messages {
-                    let _ended = signer.send(message).await;
-                }
-            };
-            sent.into_actor(actor)
-        });
-        ctx.spawn(sent.map(|(), _, ctx| _ = ctx.run_later(ROUND_PAUSE, Self::round)));
+        Some(Box::pin(merged.into_actor(self).map(|buckets, actor, _| actor.messages(&buckets))))
     }
 
-    fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Vec<SignMessage> {
+    fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Messages {
         let own: Vec<_> = buckets.iter().map(|(hash, _)| *hash).collect();
         let mut messages = Vec::new();
         for (peer, Sibling { told, has }) in &mut self.siblings {
@@ -103,12 +94,7 @@ impl LoginExchange {
                 (mem::replace(theirs, *hash) != *hash)
                     .then(|| LoginMessage::Bucket(bucket.clone().into()))
             });
-            let all = differing.chain(have).map(Content::Logins);
-            messages.extend(all.map(|content| SignMessage {
-                recipient: To::One(peer.clone()),
-                class: Class::Sync,
-                content,
-            }));
+            messages.extend(differing.chain(have).map(|one| (peer.clone(), Content::Logins(one))));
         }
         messages
     }
@@ -128,7 +114,7 @@ impl Actor for LoginExchange {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        self.round(ctx);
+        run_rounds(self.signer.clone(), Self::round, ctx);
         ctx.run_interval(REPEAT_EVERY, |actor, _| {
             actor.siblings.values_mut().for_each(|sibling| sibling.told.clear());
             actor.changes.mark_changed();

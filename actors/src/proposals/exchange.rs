@@ -16,7 +16,7 @@ use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
 use minidlt_logic::intake::check_attached;
 use minidlt_protocol::{
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
-    message::{Content, Recipient as To},
+    message::Content,
     private::{ContentId, PrivateRefused},
     proposals::{
         MAX_COPIES_BYTES, MAX_DIGESTS, MAX_NOTES, MAX_PROPOSALS, NotKept, Proposal, ProposalCopy,
@@ -27,8 +27,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::{
     messages::{
-        network::{Class, FromPeer, PeerChanged},
-        signer::SignMessage,
+        network::{FromPeer, PeerChanged},
         sync::Progress,
     },
     metrics::{ASKED_TOO_SOON, TOO_MANY_TRANSACTIONS, count},
@@ -41,6 +40,7 @@ use super::{Proposals, blocking, warn_of};
 use crate::{
     check_queue::{CheckResults, Owner},
     custody::fetch_attachments,
+    gossip,
     verifier::refuse_on_panic,
 };
 
@@ -113,17 +113,11 @@ impl Proposals {
     }
 
     fn send(&self, peer: &Identity, message: ProposalMessage, ctx: &mut Context<Self>) {
-        // The Signer ends only when the node does.
         ctx.spawn(self.sent(peer, message).into_actor(self));
     }
 
     fn sent(&self, peer: &Identity, message: ProposalMessage) -> impl Future<Output = ()> + use<> {
-        let recipient = To::One(peer.clone());
-        let content = Content::Proposals(message);
-        let signer = self.links.signer.clone();
-        async move {
-            let _ended = signer.send(SignMessage { recipient, class: Class::Sync, content }).await;
-        }
+        gossip::send(self.links.signer.clone(), vec![(peer.clone(), Content::Proposals(message))])
     }
 
     /// Makes up for lost messages: repeats unanswered requests, and announces the next part of this

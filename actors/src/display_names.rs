@@ -4,19 +4,13 @@
 //! ```text
 //! a change here ── Have ──▶ other nodes ── Get, where their hash differs ──▶ here ── Got ──▶ a change there
 //! ```
-//!
-//! A node also tells what it has when another connects, and once a minute: a message may be lost.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    io, mem,
-    sync::Arc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, io, mem, sync::Arc, time::Duration};
 
 use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture, WrapFuture,
 };
+use minidlt_logic::gossip::Gossip;
 use minidlt_protocol::{
     display_names::{NameMessage, Naming, SignedNaming},
     limits::MAX_MEMBERS,
@@ -64,24 +58,11 @@ pub struct Links {
 
 pub struct DisplayNames {
     links: Links,
-    connected: BTreeMap<Identity, Exchange>,
+    gossip: Gossip<Name>,
+    /// Not verified yet.
+    offered: BTreeMap<Identity, Vec<SignedNaming>>,
     /// Held while a user's change is made, so that others wait without a thread.
     setting: Arc<Mutex<()>>,
-    /// There is something for the next round.
-    is_due: bool,
-}
-
-/// What is exchanged with another node.
-#[derive(Default)]
-struct Exchange {
-    /// What it was told last.
-    told: BTreeMap<Name, Hash>,
-    /// What it told last, and whether it was asked for that.
-    has: BTreeMap<Name, Hash>,
-    is_asked: bool,
-    wants: BTreeSet<Name>,
-    /// Not verified yet.
-    offered: Vec<SignedNaming>,
 }
 
 impl Links {
@@ -137,49 +118,32 @@ impl Links {
 
 impl DisplayNames {
     pub fn new(links: Links) -> Self {
-        Self { links, connected: BTreeMap::new(), setting: Arc::default(), is_due: false }
+        Self { links, gossip: Gossip::default(), offered: BTreeMap::new(), setting: Arc::default() }
     }
 
     fn round(&mut self) -> Round<Self> {
-        if !mem::take(&mut self.is_due) {
+        if !self.gossip.begin_round() {
             return None;
         }
 
-        let offered =
-            self.connected.values_mut().map(|exchange| mem::take(&mut exchange.offered)).collect();
+        let offered = mem::take(&mut self.offered).into_values().collect();
         let taken = self.links.clone().take_and_renew(offered).into_actor(self);
         Some(Box::pin(taken.map(|(), actor, _| actor.messages())))
     }
 
-    /// What each node is told, asked and answered in this round.
     fn messages(&mut self) -> Messages {
         let namings = self.links.store.now();
-        let mut messages = Vec::new();
         let own = namings.digests();
-        for (peer, exchange) in &mut self.connected {
-            let mut send = |message| messages.push((peer.clone(), Content::DisplayNames(message)));
-            if exchange.told != own {
-                exchange.told.clone_from(&own);
-                send(NameMessage::Have(own.clone()));
+        let mut messages = Vec::new();
+        for (node, peer) in &mut self.gossip.peers {
+            let have = peer.announce(&own).map(NameMessage::Have);
+            let get = if self.links.is_caught_up() { peer.ask(&own) } else { None };
+            let got = peer.answer(ANSWER_NAMINGS, |name| namings.of(name).cloned().collect());
+
+            let all = [have, get.map(NameMessage::Get), got.map(NameMessage::Got)];
+            for message in all.into_iter().flatten() {
+                messages.push((node.clone(), Content::DisplayNames(message)));
             }
-            if self.links.is_caught_up() && !mem::replace(&mut exchange.is_asked, true) {
-                let others =
-                    exchange.has.iter().filter(|(name, hash)| own.get(*name) != Some(*hash));
-                let others: Vec<Name> = others.map(|(name, _)| name.clone()).collect();
-                if !others.is_empty() {
-                    send(NameMessage::Get(others));
-                }
-            }
-            let mut answer = Vec::new();
-            while answer.len() < ANSWER_NAMINGS
-                && let Some(organisation) = exchange.wants.pop_first()
-            {
-                answer.extend(namings.of(&organisation).cloned());
-            }
-            if !answer.is_empty() {
-                send(NameMessage::Got(answer));
-            }
-            self.is_due |= !exchange.wants.is_empty();
         }
         messages
     }
@@ -202,8 +166,7 @@ impl DisplayNames {
             (goes_on, members, progress)
         };
         ctx.spawn(news.into_actor(self).map(|(goes_on, members, progress), actor, ctx| {
-            actor.connected.values_mut().for_each(|exchange| exchange.is_asked = false);
-            actor.is_due = true;
+            actor.gossip.ask_again();
             if goes_on {
                 actor.follow(members, progress, ctx);
             }
@@ -217,10 +180,7 @@ impl Actor for DisplayNames {
     fn started(&mut self, ctx: &mut Self::Context) {
         self.follow(self.links.members.clone(), self.links.progress.clone(), ctx);
         run_rounds(self.links.signer.clone(), Self::round, ctx);
-        ctx.run_interval(TELL_EVERY, |actor, _| {
-            actor.connected.values_mut().for_each(|exchange| exchange.told.clear());
-            actor.is_due = true;
-        });
+        ctx.run_interval(TELL_EVERY, |actor, _| actor.gossip.announce_again());
     }
 }
 
@@ -247,7 +207,7 @@ impl Handler<SetDisplayName> for DisplayNames {
             }
         };
         Box::pin(set.into_actor(self).map(|set, actor, _| {
-            actor.is_due = true;
+            actor.gossip.is_due = true;
             set
         }))
     }
@@ -257,12 +217,7 @@ impl Handler<PeerChanged> for DisplayNames {
     type Result = ();
 
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
-        if connected {
-            self.connected.insert(peer, Exchange::default());
-            self.is_due = true;
-        } else {
-            self.connected.remove(&peer);
-        }
+        self.gossip.set_connected(peer, connected);
     }
 }
 
@@ -270,21 +225,20 @@ impl Handler<FromPeer<NameMessage>> for DisplayNames {
     type Result = ();
 
     fn handle(&mut self, FromPeer { peer, content }: FromPeer<NameMessage>, _: &mut Self::Context) {
-        let Some(exchange) = self.connected.get_mut(&peer) else { return };
-        match content {
-            NameMessage::Have(has) if has.len() <= MAX_MEMBERS => {
-                (exchange.has, exchange.is_asked) = (has, false)
-            }
-            NameMessage::Get(wants) if wants.len() <= MAX_MEMBERS => {
-                exchange.wants = wants.into_iter().collect()
-            }
-            NameMessage::Got(got)
-                if exchange.offered.len() + got.len() <= MAX_MEMBERS + ANSWER_NAMINGS =>
-            {
-                exchange.offered.extend(got);
-            }
-            _ => return count(&self.links.metrics.messages_refused, TOO_MANY_NAMES),
+        // A message may outlast its connection.
+        if self.links.members.programs().known_by(&peer).is_none() {
+            return;
         }
-        self.is_due = true;
+
+        let offered = self.offered.entry(peer.clone()).or_default();
+        let sender = self.gossip.sender(peer);
+        match content {
+            NameMessage::Have(has) if has.len() <= MAX_MEMBERS => sender.on_have(has),
+            NameMessage::Get(wants) if wants.len() <= MAX_MEMBERS => sender.on_get(wants),
+            NameMessage::Got(got) if offered.len() + got.len() <= MAX_MEMBERS + ANSWER_NAMINGS => {
+                offered.extend(got)
+            }
+            _ => count(&self.links.metrics.messages_refused, TOO_MANY_NAMES),
+        }
     }
 }

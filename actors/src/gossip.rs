@@ -1,5 +1,4 @@
-//! The rounds in which display names and logins are exchanged. Messages only note what is to be
-//! done in the next round, so no node can make this one work more by sending more.
+//! The timer and the sending for [`minidlt_logic::gossip`].
 
 use std::time::Duration;
 

@@ -1,16 +1,14 @@
 //! Keeps the logins the same at all nodes of one organisation. No other node gets them, or is
 //! believed.
-//!
-//! Each node tells the hashes of its buckets when they change, and sends the buckets that differ
-//! from the other's.
 
-use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+use std::{mem, sync::Arc, time::Duration};
 
 use actix::{Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, WrapFuture};
+use minidlt_logic::gossip::{Gossip, Hashes};
 use minidlt_protocol::{
     merkle,
     message::{Content, LoginMessage},
-    types::{Hash, Identity},
+    types::Identity,
 };
 pub use minidlt_services::logins::{LoginError, LoginStore, Logins};
 use minidlt_services::{
@@ -34,15 +32,9 @@ pub struct LoginExchange {
     changes: watch::Receiver<Arc<Logins>>,
     members: Members,
     signer: Recipient<SignMessage>,
-    siblings: BTreeMap<Identity, Sibling>,
+    /// The keys are the numbers of the buckets.
+    gossip: Gossip<usize>,
     received: Vec<Vec<u8>>,
-}
-
-/// The hashes that another node was told last, and those that it told last.
-#[derive(Default)]
-struct Sibling {
-    told: Vec<Hash>,
-    has: Vec<Hash>,
 }
 
 impl LoginExchange {
@@ -58,13 +50,14 @@ impl LoginExchange {
             store,
             members,
             signer,
-            siblings: BTreeMap::new(),
+            gossip: Gossip::default(),
             received: Vec::new(),
         }
     }
 
     fn round(&mut self) -> Round<Self> {
-        if self.siblings.is_empty() || !self.changes.borrow_and_update().has_changed() {
+        self.gossip.is_due |= self.changes.borrow_and_update().has_changed();
+        if self.gossip.peers.is_empty() || !self.gossip.begin_round() {
             return None;
         }
 
@@ -73,40 +66,26 @@ impl LoginExchange {
         let merged = blocking::or_stop(move || {
             // The store logs the error, and the other node sends its buckets again.
             let _unwritten = store.merge(&received);
-            store
-                .now()
-                .buckets()
-                .into_iter()
-                .map(|bucket| (merkle::leaf_hash(&bucket), bucket))
-                .collect::<Vec<_>>()
+            let buckets = store.now().buckets();
+            let own = buckets.iter().map(|bucket| merkle::leaf_hash(bucket)).enumerate().collect();
+            (own, buckets)
         });
-        Some(Box::pin(merged.into_actor(self).map(|buckets, actor, _| actor.messages(&buckets))))
+        let round = merged.into_actor(self).map(|(own, all), actor, _| actor.messages(&own, &all));
+        Some(Box::pin(round))
     }
 
-    fn messages(&mut self, buckets: &[(Hash, Vec<u8>)]) -> Messages {
-        let own: Vec<_> = buckets.iter().map(|(hash, _)| *hash).collect();
+    fn messages(&mut self, own: &Hashes<usize>, buckets: &[Vec<u8>]) -> Messages {
         let mut messages = Vec::new();
-        for (peer, Sibling { told, has }) in &mut self.siblings {
-            let have =
-                (mem::replace(told, own.clone()) != own).then(|| LoginMessage::Have(own.clone()));
-            // Until the other node tells again, it is taken to have what it was sent.
-            let differing = buckets.iter().zip(has).filter_map(|((hash, bucket), theirs)| {
-                (mem::replace(theirs, *hash) != *hash)
-                    .then(|| LoginMessage::Bucket(bucket.clone().into()))
-            });
-            messages.extend(differing.chain(have).map(|one| (peer.clone(), Content::Logins(one))));
+        for (node, peer) in &mut self.gossip.peers {
+            let mut send = |message| messages.push((node.clone(), Content::Logins(message)));
+            for number in peer.push(own) {
+                send(LoginMessage::Bucket(buckets[number].clone().into()));
+            }
+            if let Some(hashes) = peer.announce(own) {
+                send(LoginMessage::Have(hashes.into_values().collect()));
+            }
         }
         messages
-    }
-
-    /// `None` for another organisation's node, and for one whose message has outlasted its
-    /// connection.
-    fn sibling(&mut self, peer: Identity) -> Option<&mut Sibling> {
-        let is_connected = self.members.programs().known_by(&peer).is_some();
-        (peer.organisation == self.me.organisation && is_connected).then(|| {
-            self.changes.mark_changed();
-            self.siblings.entry(peer).or_default()
-        })
     }
 }
 
@@ -115,10 +94,7 @@ impl Actor for LoginExchange {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         run_rounds(self.signer.clone(), Self::round, ctx);
-        ctx.run_interval(REPEAT_EVERY, |actor, _| {
-            actor.siblings.values_mut().for_each(|sibling| sibling.told.clear());
-            actor.changes.mark_changed();
-        });
+        ctx.run_interval(REPEAT_EVERY, |actor, _| actor.gossip.announce_again());
     }
 }
 
@@ -126,10 +102,8 @@ impl Handler<PeerChanged> for LoginExchange {
     type Result = ();
 
     fn handle(&mut self, PeerChanged { peer, connected }: PeerChanged, _: &mut Self::Context) {
-        if !connected {
-            self.siblings.remove(&peer);
-        } else if let Some(sibling) = self.sibling(peer) {
-            sibling.told.clear();
+        if peer.organisation == self.me.organisation {
+            self.gossip.set_connected(peer, connected);
         }
     }
 }
@@ -142,12 +116,18 @@ impl Handler<FromPeer<LoginMessage>> for LoginExchange {
         FromPeer { peer, content }: FromPeer<LoginMessage>,
         _: &mut Self::Context,
     ) {
-        let has_room = self.received.len() < Logins::BUCKETS;
-        match (self.sibling(peer), content) {
-            (Some(sibling), LoginMessage::Have(has)) if has.len() == Logins::BUCKETS => {
-                sibling.has = has
+        // A message may outlast its connection.
+        let is_connected = self.members.programs().known_by(&peer).is_some();
+        if peer.organisation != self.me.organisation || !is_connected {
+            return;
+        }
+
+        let sender = self.gossip.sender(peer);
+        match content {
+            LoginMessage::Have(has) if has.len() == Logins::BUCKETS => {
+                sender.on_have(has.into_iter().enumerate().collect())
             }
-            (Some(_), LoginMessage::Bucket(bucket)) if has_room => {
+            LoginMessage::Bucket(bucket) if self.received.len() < Logins::BUCKETS => {
                 self.received.push(bucket.into_vec())
             }
             _ => {}

@@ -12,6 +12,7 @@ pub mod admission;
 pub mod books;
 pub mod custody;
 pub mod endorsing;
+pub mod gossip;
 pub mod intake;
 pub mod inventory;
 mod node;

@@ -16,6 +16,7 @@ pub mod gossip;
 pub mod intake;
 pub mod inventory;
 mod node;
+pub mod proposals;
 pub mod reads;
 pub mod stores;
 

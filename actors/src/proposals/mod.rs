@@ -11,7 +11,7 @@
 mod exchange;
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -21,11 +21,12 @@ use actix::{
     WrapFuture, fut,
 };
 use actix_rt::time::sleep;
+use minidlt_logic::proposals::{Follower, News};
 use minidlt_protocol::{
     block::{Head, SharedTransaction},
     proposals::{Changes, NotKept, Proposal, divide},
     transaction::{Refusal, TransactionBytes},
-    types::{Hash, Identity, RulesVersion},
+    types::{Hash, Identity},
 };
 use minidlt_services::{
     messages::{
@@ -76,14 +77,9 @@ pub struct Proposals {
     metrics: Arc<Metrics>,
     checking: CheckQueue,
     connected: BTreeMap<Identity, Exchange>,
-    /// The last change that the other nodes were told of.
-    told: u64,
+    follower: Follower,
     /// The last proposal that the other nodes were reminded of.
     reminded: Option<Hash>,
-    /// The proposals that need no more signatures of people, and are not on the ledger yet.
-    complete: BTreeSet<Hash>,
-    /// The version of the rules that was in force after the last block seen.
-    rules: RulesVersion,
 }
 
 impl Proposals {
@@ -91,9 +87,7 @@ impl Proposals {
         let checking =
             CheckQueue::new(links.verifiers.clone(), links.near.clone(), Rules::Proposed);
         let connected = BTreeMap::new();
-        let complete = BTreeSet::new();
-        let rules = links.inbox.members.registry().rules;
-        Self { links, metrics, checking, connected, told: 0, reminded: None, complete, rules }
+        Self { links, metrics, checking, connected, follower: Follower::default(), reminded: None }
     }
 
     /// Has transactions verified, then runs `keep` with the results on a blocking thread.
@@ -125,13 +119,13 @@ impl Proposals {
         ctx: &mut Context<Self>,
     ) {
         let inbox = self.links.inbox.clone();
-        let complete: Vec<_> = self.complete.iter().copied().collect();
+        let complete = self.follower.submitted();
         let news = async move {
             let changed = tokio::select! {
                 changed = changes.changed() => changed,
                 changed = heads.changed() => {
                     if !complete.is_empty() {
-                        warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&complete)).await);
+                        end_committed(&inbox, complete).await;
                     }
                     changed
                 }
@@ -141,7 +135,6 @@ impl Proposals {
 
         ctx.spawn(news.into_actor(self).map(|(goes_on, news), actor, ctx| {
             actor.tell_news(ctx);
-            actor.follow_rules(ctx);
             // Without the Store, there are no more blocks.
             if goes_on {
                 actor.follow(news, ctx);
@@ -151,34 +144,14 @@ impl Proposals {
 
     /// Announces the changed proposals to the other nodes, and submits the complete ones.
     fn tell_news(&mut self, ctx: &mut Context<Self>) {
-        let changed: Vec<Arc<Proposal>> = {
-            let proposals = self.links.inbox.store.now();
-            let told = std::mem::replace(&mut self.told, proposals.changes().all);
-            proposals.since(told).cloned().collect()
-        };
+        let inbox = &self.links.inbox;
+        let News { changed, complete } =
+            self.follower.news(&*inbox.store, inbox.members.registry().rules);
         self.tell_all(&changed, ctx);
-
-        for proposal in changed {
-            match proposal.waiting().filter(|_| proposal.is_complete()) {
-                Some(transaction) => self.submit(transaction.clone(), ctx),
-                None => drop(self.complete.remove(&proposal.id())),
-            }
-        }
+        complete.into_iter().for_each(|transaction| self.submit(transaction, ctx));
     }
 
-    /// Submits the complete proposals as soon as new rules are in force, because the former ones may
-    /// have kept them waiting.
-    fn follow_rules(&mut self, ctx: &mut Context<Self>) {
-        let rules = self.links.inbox.members.registry().rules;
-        if rules != self.rules {
-            self.rules = rules;
-            self.submit_again(ctx);
-        }
-    }
-
-    /// Submits a complete proposal. All nodes may try: only the author's gateways succeed.
-    fn submit(&mut self, proposal: SharedTransaction, ctx: &mut Context<Self>) {
-        self.complete.insert(proposal.id);
+    fn submit(&self, proposal: SharedTransaction, ctx: &mut Context<Self>) {
         let id = proposal.id;
         let caller = proposal.author.clone();
         let mempool = self.links.mempool.clone();
@@ -204,9 +177,7 @@ impl Proposals {
             match refusal {
                 Refusal::AlreadyPending => {}
                 // The transaction was committed before its last signature reached this node.
-                Refusal::AlreadyCommitted => {
-                    warn_of(blocking(&inbox, move |inbox| inbox.end_committed(&[id])).await)
-                }
+                Refusal::AlreadyCommitted => end_committed(&inbox, vec![id]).await,
                 _ => {
                     let kind = refusal.kind();
                     log::debug!(
@@ -220,17 +191,15 @@ impl Proposals {
         ctx.spawn(submitted.into_actor(self));
     }
 
-    /// Submits all complete proposals again. A peer that was missing may be back, or the mempool
-    /// may have room again.
     fn submit_again(&mut self, ctx: &mut Context<Self>) {
-        for id in std::mem::take(&mut self.complete) {
-            let complete =
-                self.links.inbox.store.get(&id).filter(|proposal| proposal.is_complete());
-            if let Some(transaction) = complete.as_ref().and_then(|proposal| proposal.waiting()) {
-                self.submit(transaction.clone(), ctx);
-            }
+        for transaction in self.follower.submit_again(&*self.links.inbox.store) {
+            self.submit(transaction, ctx);
         }
     }
+}
+
+async fn end_committed(inbox: &Arc<Inbox>, ids: Vec<Hash>) {
+    warn_of(blocking(inbox, move |inbox| inbox.decide(|inbox| inbox.end_committed(&ids))).await);
 }
 
 /// Reviews all proposals after blocks and changes, with pauses so that reviews take only a small

@@ -15,6 +15,7 @@ use minidlt_protocol::{
 };
 use minidlt_services::{clock, members::Members, metrics::Metrics, proposals::Inbox};
 use minidlt_storage::{
+    fatal,
     index::{self, Index, Indexer, PrivateIndexer},
     ledger::{self, Writer},
     proposals::ProposalStore,
@@ -131,7 +132,7 @@ pub fn open(settings: Settings) -> Result<(Node, Storage), StartError> {
 
     // Forget proposals whose private content is gone before other nodes announce theirs, so that
     // pending ones are fetched again. At time zero, no private record counts as expired.
-    inbox.forget_orphans(Timestamp::default());
+    inbox.local().forget_orphans(Timestamp::default()).unwrap_or_else(|error| fatal::stop(error));
 
     let rules = reader.registry().rules;
     if rules.is_retired() {

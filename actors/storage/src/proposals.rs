@@ -9,10 +9,10 @@ use std::{
 };
 
 use minidlt_config::WrappingKeys;
+use minidlt_logic::proposals;
 use minidlt_protocol::{
     codec,
     comparison::SignedTypes,
-    private::ID_PREFIX_BYTES,
     proposals::{
         Changes, MAX_COPIES_BYTES, NotKept, Proposal, Proposals, StoredProposal, Withdrawal,
     },
@@ -166,64 +166,6 @@ impl ProposalStore {
         self.now().get(id).cloned()
     }
 
-    /// The proposal whose id begins like this one, as the ids of its private records do.
-    pub fn get_by_prefix(&self, id: &Hash) -> Option<Arc<Proposal>> {
-        let mut lowest = *id.as_bytes();
-        lowest[ID_PREFIX_BYTES..].fill(0);
-        let lowest = Hash::from_bytes(lowest);
-        let proposals = self.now();
-        let found = proposals.get(&lowest).or_else(|| proposals.after(Some(lowest)).next());
-        found
-            .filter(|found| found.id().as_bytes().starts_with(&id.as_bytes()[..ID_PREFIX_BYTES]))
-            .cloned()
-    }
-
-    /// Keeps what `change` makes of the proposal that is there, and returns it. No other change
-    /// comes between.
-    pub fn update(
-        &self,
-        id: &Hash,
-        now: Timestamp,
-        change: impl FnOnce(Option<&Arc<Proposal>>) -> Result<Proposal, NotKept>,
-    ) -> Result<Arc<Proposal>, NotKept> {
-        let _writing = lock(&self.writing);
-        let known = self.get(id);
-        let new = Arc::new(change(known.as_ref())?);
-        if known.is_none_or(|known| known.differs_from(&new)) {
-            self.make_room(&new, now)?;
-            self.write(&new)?;
-        }
-        self.change(&new.id(), |proposals| proposals.put(new.clone()));
-        Ok(new)
-    }
-
-    pub fn forget(&self, id: &Hash) {
-        let _writing = lock(&self.writing);
-        self.remove(id);
-    }
-
-    fn make_room(&self, new: &Proposal, now: Timestamp) -> Result<(), NotKept> {
-        loop {
-            let Some(oldest) = self.now().check_room(new, now)? else { return Ok(()) };
-            self.remove(&oldest);
-        }
-    }
-
-    fn remove(&self, id: &Hash) {
-        // A file that stays is forgotten again after the next start.
-        let _ = fs::remove_file(self.directory.join(id.to_string()));
-        self.change(id, |proposals| proposals.forget(id));
-    }
-
-    fn write(&self, proposal: &Proposal) -> Result<(), NotKept> {
-        let bytes = codec::encode(&ProposalFile::Whole(proposal.stored()));
-        let bytes = self.sealer.as_ref().map(|sealer| sealer.seal(&bytes)).unwrap_or(Ok(bytes));
-        let kept = bytes.and_then(|bytes| {
-            atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes)
-        });
-        kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
-    }
-
     /// `change` adds, replaces or removes the proposal with this id, and no other.
     fn change(&self, id: &Hash, change: impl FnOnce(&mut Proposals)) {
         let changes = {
@@ -240,6 +182,35 @@ impl ProposalStore {
             proposals.changes()
         };
         self.changes.send_if_modified(|known| std::mem::replace(known, changes) != changes);
+    }
+}
+
+impl proposals::ProposalStore for ProposalStore {
+    fn now(&self) -> MutexGuard<'_, Proposals> {
+        self.now()
+    }
+
+    fn hold(&self) -> Option<MutexGuard<'_, ()>> {
+        Some(lock(&self.writing))
+    }
+
+    fn write(&self, proposal: &Proposal) -> Result<(), NotKept> {
+        let bytes = codec::encode(&ProposalFile::Whole(proposal.stored()));
+        let bytes = self.sealer.as_ref().map(|sealer| sealer.seal(&bytes)).unwrap_or(Ok(bytes));
+        let kept = bytes.and_then(|bytes| {
+            atomic_file::write(&self.directory, &proposal.id().to_string(), MODE, &bytes)
+        });
+        kept.map_err(|error| NotKept::Unwritten(format!("{}: {error}", self.directory.display())))
+    }
+
+    fn put(&self, proposal: Arc<Proposal>) {
+        self.change(&proposal.id(), |proposals| proposals.put(proposal));
+    }
+
+    fn remove(&self, id: &Hash) {
+        // A file that stays is forgotten again after the next start.
+        let _ = fs::remove_file(self.directory.join(id.to_string()));
+        self.change(id, |proposals| proposals.forget(id));
     }
 }
 

@@ -53,7 +53,7 @@ fn assert_refused(example: &mut Example, operation: Operation, cause: &str) {
         let refusal = result.expect_err(cause).to_string();
         assert!(refusal.contains(cause), "{refusal}");
     }
-    assert!(network.inbox.is_empty());
+    assert!(network.proposal(&proposal.id).is_none());
 }
 
 /// Returns the operation that gives the supplier a new CA, which expires at this time.

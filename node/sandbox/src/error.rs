@@ -3,11 +3,13 @@
 use minidlt_logic::{
     admission::CheckError,
     books::BookError,
+    proposals::{InboxError, ViewError, kind_of},
     reads,
     stores::{ReadError, StoreError, VaultError},
 };
 use minidlt_protocol::{
-    private_keyed::HoldingsError, rows::Objection, state::StateError, transaction::Refusal,
+    private_keyed::HoldingsError, proposals::NotKept, rows::Objection, state::StateError,
+    transaction::Refusal,
 };
 use minidlt_wire::ProblemKind;
 
@@ -55,6 +57,25 @@ impl From<reads::Error> for Error {
                 let kind = problem.kind().into();
                 Self::Refusal(Objection { kind, detail: problem.detail, errors: problem.errors })
             }
+            failure => Self::fault(failure),
+        }
+    }
+}
+
+impl From<InboxError> for Error {
+    fn from(error: InboxError) -> Self {
+        match error {
+            InboxError::NotKept(NotKept::Refused(refusal)) => refusal.into(),
+            InboxError::NotKept(reason) => Self::refusal(kind_of(&reason).name(), reason),
+            InboxError::Store(error) => error.into(),
+        }
+    }
+}
+
+impl From<ViewError> for Error {
+    fn from(error: ViewError) -> Self {
+        match error {
+            ViewError::NotFound(detail) => Self::refusal("not-found", detail),
             failure => Self::fault(failure),
         }
     }

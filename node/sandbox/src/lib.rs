@@ -30,7 +30,7 @@ pub use self::{
     client::{Call, Client, Replies, Reply, TaskResult, run_task},
     error::{Error, Result},
     keyring::Keyring,
-    network::{Draft, InboxEntry, Network, RowEdit, Submission},
+    network::{Draft, Network, RowEdit, Submission},
     node::Node,
     prover::Prover,
     statements::StatementSource,

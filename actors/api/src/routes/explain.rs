@@ -2,10 +2,9 @@
 //! meet. Clients call this while they collect endorsements. Nothing is submitted.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_config::authority::check_ca;
+use minidlt_logic::proposals::refusal;
 use minidlt_protocol::{arrival, registry::Registry, transaction::Transaction};
 use minidlt_services::cpu_shares::Payer;
-use minidlt_storage::ledger::reader::ReadError;
 use minidlt_wire::{
     NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES,
 };
@@ -54,39 +53,12 @@ fn report(
     registry: &Registry,
 ) -> Result<PolicyReport, Problem> {
     let policies = transaction.explain(registry);
-    let refusal = refusal(state, transaction, registry, true)?;
+    let refusal = refusal(transaction, &state.api.ledger.state(), registry, prepare::now()?)?;
     Ok(PolicyReport {
         id: transaction.id,
         met: policies.iter().all(|(_, explanation)| explanation.met),
         waits_for: transaction.waits_for(&policies),
         policies: policies.into_iter().map(NeededPolicy::from).collect(),
-        refusal,
+        refusal: refusal.as_ref().map(Objection::from),
     })
-}
-
-/// Why a transaction would be refused if it were submitted now. Unless it `is_complete`, missing
-/// endorsements may still come, and are no reason.
-pub fn refusal(
-    state: &State,
-    transaction: &Transaction,
-    registry: &Registry,
-    is_complete: bool,
-) -> Result<Option<Objection>, Problem> {
-    let now = prepare::now()?;
-    let conflict =
-        transaction.conflict(&*state.api.ledger.state(), registry, now).map_err(ReadError::from)?;
-    let withdrawn =
-        transaction.withdrawn(&*state.api.ledger.state(), registry).map_err(ReadError::from)?;
-
-    // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
-    let possible = arrival::precheck(transaction, registry, None, now)
-        .and_then(|()| withdrawn.map_or(Ok(()), Err))
-        .and_then(|()| transaction.check_has_gateway(registry))
-        .and_then(|()| transaction.check_keys(registry))
-        .and_then(|()| arrival::check_effect(transaction, registry, now, check_ca))
-        .and_then(|()| conflict.map_or(Ok(()), Err))
-        .and_then(|()| transaction.dry_run(registry, now));
-    let refused =
-        possible.err().filter(|refused| is_complete || !refused.is_lack_of_endorsements());
-    Ok(refused.as_ref().map(Objection::from))
 }

@@ -9,6 +9,7 @@ use minidlt_actors::{
     proposals::{self, Proposals},
     vault::{self, Vault},
 };
+use minidlt_logic::proposals::ProposalStore as _;
 use minidlt_protocol::{
     contract::{Invoke, PendingProposal},
     decision::Decision,
@@ -234,7 +235,7 @@ impl Desk {
             let bare = Transaction::endorsed(&verified, &[], &registry).unwrap();
             let proposal = Proposal::new(bare.into(), &registry).unwrap();
             let proposal = proposal.endorsed(&transaction.endorsements, &registry).unwrap();
-            store.update(&transaction.id, clock::now(), |_| Ok(proposal)).unwrap();
+            store.write(&proposal).unwrap();
         }
 
         let limits = vault::Limits { organisation_bytes: u64::MAX, attachment_bytes: 0 };

@@ -14,8 +14,9 @@ use crate::{
 pub fn check_offers(action: &Action, world: &World, model: &Model) -> Result<Option<Violation>> {
     let Action::Load(load) = action else { return Ok(None) };
     let chain = &world.network.chain;
+    let waiting = world.proposals_known_to(load.author.organisation);
     let mut offers = Vec::new();
-    for transaction in world.network.inbox.values().map(|entry| entry.proposal.transaction()) {
+    for transaction in waiting.values().map(|proposal| proposal.transaction()) {
         if transaction.author.organisation == load.author.organisation.name()
             && !world.is_committed(&transaction.id)
             && transaction.withdrawn(&*chain.state, &chain.registry)?.is_none()

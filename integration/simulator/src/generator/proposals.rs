@@ -50,12 +50,12 @@ impl Generator {
     }
 
     pub(super) fn approve(&mut self, world: &World, _: &Model) -> Option<Action> {
-        let entry = self.pick(world.network.inbox.values())?;
+        let id = self.pick(world.network.waiting_proposals().into_keys())?;
         let people = Org::ALL
             .into_iter()
             .flat_map(|organisation| Role::ALL.map(|role| organisation.member(role)));
         let person =
-            self.pick(people.filter(|person| entry.asks(&person.identity(), &world.network)))?;
+            self.pick(people.filter(|person| world.network.asks(&id, &person.identity())))?;
         Some(Action::Proposal(ProposalAction::Approve(person)))
     }
 

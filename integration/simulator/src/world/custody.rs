@@ -157,7 +157,6 @@ impl World {
             self.network.nodes.get_mut(&organisation.name()).ok_or_else(|| absent("node"))?,
             &self.network.chain,
         )?;
-        self.network.catch_up()?;
-        self.network.settle()
+        self.resume()
     }
 }

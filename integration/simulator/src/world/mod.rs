@@ -76,8 +76,7 @@ impl World {
             Action::SingleEdit(edit) => self.edit(edit, model),
             Action::Wait { hours } => {
                 self.network.now = self.network.now.plus_millis(hours * 3_600_000);
-                self.network.catch_up()?;
-                self.network.settle()
+                self.resume()
             }
 
             Action::Stop(organisation) => {
@@ -141,10 +140,10 @@ impl World {
         self.network.chain.transaction(id).is_some()
     }
 
-    /// Returns a transaction that was submitted or that waits as a proposal.
+    /// Returns a transaction that was submitted or proposed.
     pub fn sent_transaction(&self, id: &Hash) -> Option<transaction::Transaction> {
-        if let Some(entry) = self.network.inbox.get(id) {
-            return Some(entry.proposal.transaction().clone());
+        if let Some(proposal) = self.network.proposal(id) {
+            return Some(proposal.transaction().clone());
         }
 
         let bytes = self.network.submitted.get(id)?.clone();
@@ -163,7 +162,13 @@ impl World {
 
     fn operate(&mut self, organisation: Org, change: impl FnOnce(&mut Node)) -> Result<()> {
         change(self.network.nodes.get_mut(&organisation.name()).ok_or_else(|| absent("node"))?);
+        self.resume()
+    }
+
+    /// Lets the nodes finish what an outage or the time has held up.
+    fn resume(&mut self) -> Result<()> {
         self.network.catch_up()?;
+        self.network.retry_proposals()?;
         self.network.settle()
     }
 }

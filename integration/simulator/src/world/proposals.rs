@@ -1,20 +1,40 @@
 //! Later signatures, withdrawals, and the blocks of a dishonest validator.
 
+use std::{collections::BTreeMap, sync::Arc};
+
+use minidlt_logic::proposals::ProposalStore as _;
 use minidlt_protocol::{
     block::SharedTransaction,
+    proposals::Proposal,
     transaction::{Endorsement, Operation, Transaction},
     types::{Hash, Identity},
 };
-use minidlt_sandbox::{Error, Result, Submission};
+use minidlt_sandbox::{Error, Node, Result, Submission};
 use serde_json::json;
 
 use super::{World, absent, names::convert};
 use crate::{
     history::{BlockEntry, ProposalAction, Withdrawal},
-    model::Member,
+    model::{Member, Org},
 };
 
 impl World {
+    /// The node that serves a member, even if it is stopped.
+    pub fn home_of(&self, member: Org) -> Option<&Node> {
+        self.network.nodes.get(self.network.chain.registry.host_of(&member.name()))
+    }
+
+    /// The waiting proposals that a member can know of. Its node takes a private one only if it can
+    /// check the content.
+    pub fn proposals_known_to(&self, member: Org) -> BTreeMap<Hash, Arc<Proposal>> {
+        let home = self.home_of(member);
+        let mut waiting = self.network.waiting_proposals();
+        waiting.retain(|id, proposal| {
+            proposal.holders().is_none() || home.is_some_and(|it| it.proposals.get(id).is_some())
+        });
+        waiting
+    }
+
     pub(super) fn handle_proposal(&mut self, action: &ProposalAction) -> Result<()> {
         match action {
             ProposalAction::Sign { proposal, person } => {
@@ -25,11 +45,8 @@ impl World {
                 self.network.settle()
             }
             ProposalAction::Approve(person) => {
-                self.network.review_inbox()?;
-                self.approve(
-                    &self.network.inbox.keys().copied().collect::<Vec<_>>(),
-                    &[person.identity()],
-                )
+                let waiting: Vec<_> = self.network.waiting_proposals().into_keys().collect();
+                self.approve(&waiting, &[person.identity()])
             }
             ProposalAction::Withdraw(withdrawal) => {
                 let submission = self.sign_withdrawal(withdrawal)?;
@@ -51,7 +68,7 @@ impl World {
     pub(super) fn approve(&mut self, proposals: &[Hash], people: &[Identity]) -> Result<()> {
         for id in proposals {
             for person in people {
-                if self.network.inbox.get(id).is_some_and(|entry| entry.asks(person, &self.network))
+                if self.network.asks(id, person)
                     && let Err(fault @ Error::Fault(_)) = self.network.approve(id, person)
                 {
                     return Err(fault);

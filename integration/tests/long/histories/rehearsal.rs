@@ -80,8 +80,8 @@ impl Rehearsal {
         let mut lacks_cover = errors.any(|error| error["kind"] == "shortfall");
         let mut proposals = Vec::new();
         for id in &log.sent {
-            // No proposal may stay open: the sandbox has one inbox for all nodes, which no disk
-            // loses.
+            // No proposal may stay open: between real nodes, timing decides who has it when a disk
+            // is lost.
             let (transaction, result) = copy.network.chain.transaction(id)?;
             lacks_cover |= !result.is_ok();
             let signers = transaction.signed_by().filter_map(Member::of);

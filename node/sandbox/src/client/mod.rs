@@ -111,7 +111,7 @@ impl<'a> Client<'a> {
                 let draft = Draft { lifetime_millis: PROPOSAL_LIFETIME_MILLIS, ..draft };
                 let submission = self.network.sign(&self.user, draft)?;
                 let gateway = self.gateway_for(&submission);
-                self.network.propose_at(&gateway, &submission)?;
+                self.network.propose_at(&gateway, &self.user, &submission)?;
                 self.sent.push(submission.id);
                 Ok(Answer::Text(submission.id.to_string()))
             }

@@ -34,17 +34,16 @@ pub(super) fn answer(
     body: Option<String>,
 ) -> Result<String> {
     let member = &user.organisation;
-    network.node_at(gateway, member)?;
+    let node = network.node_at(gateway, member)?;
 
     let (path, text) = target.split_once('?').unwrap_or((target, ""));
     let (completeness, text) = take_completeness(text)?;
-    let not_found = || Error::refusal("not-found", format!("there is no {path}"));
     let chain = &network.chain;
     let page_size = network.page_size;
 
     match path.trim_start_matches("/v1/").split('/').collect::<Vec<_>>()[..] {
         ["record-types"] => encode(network.read(gateway, user, |reader| {
-            registry::record_types(reader.node, member, &network.signed_types(member))
+            registry::record_types(reader.node, member, &network.signed_types(node, member))
         })?),
         // No empty block follows a change here, so the latest state counts as certified.
         ["record-types", name] => {
@@ -79,8 +78,7 @@ pub(super) fn answer(
         }
         ["proposals", id] => {
             let may_have_ended = take(&text, "ended").is_some();
-            let found = proposals::find(network, gateway, user, &part("id", id)?, may_have_ended)?;
-            encode(found.ok_or_else(not_found)?)
+            encode(proposals::find(network, gateway, user, &part("id", id)?, may_have_ended)?)
         }
         _ => Err(Error::fault(format!("the sandbox has no route {path}"))),
     }

@@ -3,17 +3,16 @@
 
 use std::slice;
 
-use minidlt_config::authority::check_ca;
 use minidlt_logic::{
     admission::{
         Admission, Budget, CheckError, Checks, Pool, Source, recheck, recognise_resubmission,
     },
     intake::{self, Arrival},
+    proposals::ProposalStore as _,
 };
 use minidlt_protocol::{
-    arrival,
     block::SharedTransaction,
-    transaction::{Refusal, Transaction, TransactionBytes, open},
+    transaction::{Refusal, TransactionBytes, open},
     types::{Hash, Name},
 };
 
@@ -120,21 +119,15 @@ impl Network {
             now: self.now,
             are_committed: &|ids| ids.iter().map(|id| self.is_committed(id)).collect(),
             is_complete_proposal: &|id| {
-                self.inbox.get(id).is_some_and(|entry| entry.proposal.is_complete())
+                let Source::User { gateway } = source else { return false };
+                let proposal = self.nodes[&gateway.organisation].proposals.get(id);
+                proposal.is_some_and(|proposal| proposal.is_complete())
             },
         };
 
         let unlimited: &Budget = &|transaction, _, verify| verify(transaction);
         let budget = if matches!(source, Source::Block) { None } else { Some(unlimited) };
         checks.run(slice::from_ref(bytes), budget).remove(0)
-    }
-
-    /// Checks that a transaction could take effect now, if it had all its endorsements.
-    pub(crate) fn check_effect(
-        &self,
-        transaction: &Transaction,
-    ) -> std::result::Result<(), Refusal> {
-        arrival::check_effect(transaction, &self.chain.registry, self.now, check_ca)
     }
 
     /// The mempool that all nodes share. Fuel costs nothing here.

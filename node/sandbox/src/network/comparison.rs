@@ -12,6 +12,7 @@ use super::{Gateway, Network};
 use crate::{
     error::Result,
     meter::{self, Stage},
+    node::Node,
 };
 
 /// Whether a comparison reads the balances of private books.
@@ -23,14 +24,14 @@ pub(crate) enum Cover {
 
 impl Network {
     /// Returns the types in which a member's users have signed private records.
-    pub(crate) fn signed_types(&self, member: &Name) -> SignedTypes {
+    pub(crate) fn signed_types(&self, node: &Node, member: &Name) -> SignedTypes {
         let registry = &self.chain.registry;
         let mut signed = SignedTypes::default();
         for transaction in self.chain.blocks.iter().flat_map(|block| &block.transactions) {
             signed.add(transaction, member, registry);
         }
-        for entry in self.inbox.values() {
-            signed.add(entry.proposal.transaction(), member, registry);
+        for proposal in node.proposals.all() {
+            signed.add(proposal.transaction(), member, registry);
         }
         signed
     }
@@ -47,6 +48,7 @@ impl Network {
         let _stage = meter::enter(Stage::Comparison);
         meter::count(|counts| counts.compared_rows += rows.rows.len() as u64);
 
+        let node = self.node_at(gateway, &caller.organisation)?;
         self.read(gateway, caller, |reader| {
             let keeper = reader.node.registry.keeper_of(record_type);
             let comparison = Comparison {
@@ -55,9 +57,9 @@ impl Network {
                 as_of: as_of(&self.chain, RecordQuery::default())?,
                 has_books: cover == Cover::Previewed
                     && keeper.is_some_and(|keeper| check_followed(reader.node, keeper).is_ok()),
-                signed_types: &self.signed_types(&caller.organisation),
+                signed_types: &self.signed_types(node, &caller.organisation),
                 proposed_tags: &|name| {
-                    tags_of(self.inbox.values().map(|entry| &entry.proposal), name)
+                    tags_of(node.proposals.all().iter().map(AsRef::as_ref), name)
                 },
             };
             comparison.run(reader, rows)

@@ -1,135 +1,239 @@
-//! The proposals that wait at the nodes for people. All nodes share one list, and holders check a
-//! content only when its transaction is submitted.
+//! Delivers proposals: from users to nodes, between nodes, and to the gateways when they are
+//! complete.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
+use minidlt_config::Readers;
+use minidlt_logic::{
+    access,
+    intake::{Budget, Checked},
+    proposals::{Depth, Follower, ProposalStore, Proposer, Viewer},
+};
 use minidlt_protocol::{
-    private::PrivateContent,
-    proposals::{Ending, NotKept, Outcome, Proposal, is_final},
-    transaction::{Endorsement, open},
-    types::{Hash, Identity},
+    block::SharedTransaction,
+    private::PrivateContents,
+    proposals::{Proposal, ProposalCopy, ProposalDigest},
+    transaction::{Endorsement, Transaction, open},
+    types::{Hash, Identity, Name},
 };
 
 use super::{Gateway, Network, signing::Submission};
-use crate::error::{Error, Result};
+use crate::{
+    error::{Error, Result},
+    node::{Node, unlimited},
+};
 
-#[derive(Clone)]
-pub struct InboxEntry {
-    pub proposal: Proposal,
-    pub contents: Arc<[PrivateContent]>,
-}
-
-impl InboxEntry {
-    /// Whether a person sees it, and is asked to sign it.
-    pub fn asks(&self, person: &Identity, network: &Network) -> bool {
-        self.proposal.is_for(&person.organisation)
-            && self.proposal.asks(person, &network.chain.registry)
-    }
-}
+/// Why the gateways have not taken complete proposals.
+type Refusals = BTreeMap<Hash, Error>;
 
 impl Network {
-    /// Has a transaction wait at the nodes, or adds its endorsements to the one that does.
-    pub fn propose(&mut self, submission: &Submission) -> Result<()> {
-        self.propose_at(&Gateway::Own, submission)
+    /// The proposals that wait at any running node. This is for observers.
+    pub fn waiting_proposals(&self) -> BTreeMap<Hash, Arc<Proposal>> {
+        let running = self.nodes.values().filter(|node| node.is_running);
+        let all = running.flat_map(|node| node.proposals.all());
+        all.filter(|one| one.ending().is_none()).map(|one| (one.id(), one)).collect()
     }
 
-    pub(crate) fn propose_at(&mut self, gateway: &Gateway, submission: &Submission) -> Result<()> {
-        let mut bare = submission.clone();
-        let endorsements = std::mem::take(&mut bare.transaction.endorsements);
-        let transaction = self.verify_on_arrival(&bare)?;
-        self.node_at(gateway, &transaction.author.organisation)?;
-        if !self.inbox.contains_key(&bare.id) {
-            self.check_effect(&transaction)?;
-            let proposal = Proposal::new(transaction, &self.chain.registry).map_err(not_kept)?;
-            self.inbox.insert(bare.id, InboxEntry { proposal, contents: bare.contents.into() });
-        }
-        self.add_endorsements(&bare.id, &endorsements)
+    /// A proposal that any node has, even if it has ended. This is for observers.
+    pub fn proposal(&self, id: &Hash) -> Option<Arc<Proposal>> {
+        self.nodes.values().find_map(|node| node.proposals.get(id))
+    }
+
+    /// Whether a person sees a proposal at their node, and is asked to sign it.
+    pub fn asks(&self, id: &Hash, person: &Identity) -> bool {
+        let found = self.view_proposals(&Gateway::Own, person, |viewer| Ok(viewer.find(id)?));
+        found.is_ok_and(|proposal| proposal.asks(person, &self.chain.registry))
+    }
+
+    pub(crate) fn view_proposals<T>(
+        &self,
+        gateway: &Gateway,
+        who: &Identity,
+        look: impl FnOnce(&Viewer<'_>) -> Result<T>,
+    ) -> Result<T> {
+        let node = self.node_at(gateway, &who.organisation)?;
+        let is_connected = |peer: &Identity| {
+            self.nodes.get(&peer.organisation).is_some_and(|peer| self.is_connected(peer))
+        };
+        look(&Viewer {
+            inbox: node.inbox(&self.chain, self.now),
+            who,
+            may_read_private: self.may_read_private(node, who),
+            is_connected: &is_connected,
+            log_read: &|_| {},
+        })
+    }
+
+    fn may_read_private(&self, node: &Node, who: &Identity) -> bool {
+        let own = &node.identity.organisation;
+        access::check(who, own, &Readers::Everybody, &self.chain.registry).is_ok()
+    }
+
+    /// Has a transaction wait at the nodes, or adds its endorsements to the one that does.
+    pub fn propose(&mut self, submission: &Submission) -> Result<()> {
+        let transaction =
+            Transaction::parse((&submission.transaction).into(), &self.chain.network)?;
+        self.propose_at(&Gateway::Own, &transaction.author, submission)
     }
 
     /// Signs a waiting proposal. If nobody else is missing, it is submitted.
     pub fn approve(&mut self, id: &Hash, person: &Identity) -> Result<()> {
-        self.node_of(&person.organisation)?;
-        let entry = self.inbox.get(id).ok_or_else(|| not_kept(NotKept::Unknown(*id)))?;
-        let signature = self
-            .keyring
-            .of(person, &self.chain.registry)?
-            .sign(&entry.proposal.transaction().statement());
-        self.add_endorsements(id, &[Endorsement { endorser: person.clone(), signature }])
+        let proposal = self.view_proposals(&Gateway::Own, person, |viewer| Ok(viewer.find(id)?))?;
+        let key = self.keyring.of(person, &self.chain.registry)?;
+        let signature = key.sign(&proposal.transaction().statement());
+
+        let (mut transaction, _) = open(proposal.transaction().bytes.as_slice())?;
+        transaction.endorsements = vec![Endorsement { endorser: person.clone(), signature }];
+        let submission = Submission { id: *id, transaction, contents: vec![] };
+        self.propose_at(&Gateway::Own, person, &submission)
     }
 
-    fn add_endorsements(&mut self, id: &Hash, endorsements: &[Endorsement]) -> Result<()> {
+    /// Also fails if the proposal is complete now, and its gateways refuse it.
+    pub(crate) fn propose_at(
+        &mut self,
+        gateway: &Gateway,
+        caller: &Identity,
+        submission: &Submission,
+    ) -> Result<()> {
+        let bare = self.verify_bare(submission)?;
+        let contents = submission.private_contents();
+        let transaction = (bare, &submission.transaction.endorsements[..]);
+
+        let node = self.node_at(gateway, &caller.organisation)?;
+        let may_read_private = self.may_read_private(node, caller);
+        let by = Proposer { identity: caller.clone(), may_read_private };
+        node.inbox(&self.chain, self.now).propose(&by, transaction, contents, budget_of(node))?;
+
+        match self.spread_proposals()?.remove(&submission.id) {
+            Some(refusal) if self.mempool.get(&submission.id).is_none() => Err(refusal),
+            _ => Ok(()),
+        }
+    }
+
+    /// Verifies a proposal without its endorsements.
+    fn verify_bare(&self, submission: &Submission) -> Result<SharedTransaction> {
+        let mut transaction = submission.transaction.clone();
+        transaction.endorsements.clear();
+
+        let bare = Submission { id: submission.id, transaction, contents: vec![] };
+        self.verify_on_arrival(&bare)
+    }
+
+    /// Has each running node review its proposals, and exchange them with the others.
+    pub(super) fn update_proposals(&mut self) -> Result<()> {
+        for node in self.nodes.values().filter(|node| node.is_running) {
+            let inbox = node.inbox(&self.chain, self.now);
+            inbox.review(node.proposals.all(), Depth::Vault, Some(self.now))?;
+        }
+        self.spread_proposals().map(drop)
+    }
+
+    /// Has the running nodes submit their complete proposals again. A real node does so each
+    /// minute, and when a peer connects.
+    pub fn retry_proposals(&mut self) -> Result<()> {
+        self.submit_proposals(Follower::submit_again).map(drop)
+    }
+
+    /// Has the connected nodes exchange proposals until none learns anything new. Then they submit
+    /// those that have become complete.
+    fn spread_proposals(&mut self) -> Result<Refusals> {
+        let connected: Vec<_> =
+            self.nodes.values().filter(|node| self.is_connected(node)).collect();
+        let count_changes =
+            || connected.iter().map(|node| node.proposals.now().changes().all).sum::<u64>();
+
+        loop {
+            let before = count_changes();
+            for sender in &connected {
+                for receiver in connected.iter().filter(|node| node.identity != sender.identity) {
+                    self.exchange_proposals(sender, receiver)?;
+                }
+            }
+            if count_changes() == before {
+                break;
+            }
+        }
+
+        let rules = self.chain.registry.rules;
+        self.submit_proposals(|follower, store| follower.news(store, rules).complete)
+    }
+
+    /// One node announces its proposals, and the other fetches what it lacks. All that goes between
+    /// nodes about proposals is passed here: digests, ids and copies.
+    fn exchange_proposals(&self, sender: &Node, receiver: &Node) -> Result<()> {
         let registry = &self.chain.registry;
-        let mut entry = self.inbox.get(id).ok_or_else(|| not_kept(NotKept::Unknown(*id)))?.clone();
-        let standing = entry.proposal.transaction().not_withdrawn(
-            endorsements,
-            &*self.chain.state,
-            registry,
-        )?;
-        entry.proposal = self.reviewed(entry.proposal)?.endorsed(&standing, registry)?;
-        if let Some(ending) = entry.proposal.ending() {
-            let refusal = not_kept(NotKept::Ended(ending.reason.clone()));
-            self.inbox.remove(id);
-            self.keep_ended(entry);
-            return Err(refusal);
-        }
-        self.inbox.insert(*id, entry.clone());
-        if entry.proposal.is_complete() {
-            let (transaction, _) = open(entry.proposal.transaction().bytes.as_slice())?;
-            self.submit(&Submission { id: *id, transaction, contents: entry.contents.to_vec() })?;
-        }
-        Ok(())
-    }
+        let from = &sender.identity.organisation;
+        let to = &receiver.identity.organisation;
 
-    /// Brings the list up to date, and takes out the proposals that have ended. Call this before
-    /// reading it.
-    pub fn review_inbox(&mut self) -> Result<()> {
-        for (id, entry) in std::mem::take(&mut self.inbox) {
-            let entry = InboxEntry { proposal: self.reviewed(entry.proposal)?, ..entry };
-            if entry.proposal.ending().is_none() {
-                self.inbox.insert(id, entry);
-            } else {
-                self.keep_ended(entry);
+        let tenants = registry.tenants(to);
+        let told = sender.proposals.all().into_iter().filter(|one| one.is_told_to(tenants));
+        let digests: Vec<ProposalDigest> = told.map(|one| one.digest_for(tenants)).collect();
+
+        let lacking = receiver.proposals.now().lacking(registry.tenants(from), &digests);
+        let withdrawn = receiver.proposals.now().withdrawn_by(registry.tenants(from), &digests);
+        for id in withdrawn {
+            receiver.inbox(&self.chain, self.now).withdraw(&id)?;
+        }
+
+        for id in lacking {
+            // A copy that is refused is requested again in the next exchange.
+            if let Some(copy) = sender.inbox(&self.chain, self.now).copy_for(&id, to)?
+                && let Err(fault @ Error::Fault(_)) = self.deliver_copy(id, copy, from, receiver)
+            {
+                return Err(fault);
             }
         }
         Ok(())
     }
 
-    /// Keeps an ended proposal if it was taken back. The others are forgotten at once.
-    fn keep_ended(&mut self, entry: InboxEntry) {
-        if matches!(entry.proposal.outcome(), Some(Outcome::Withdrawn | Outcome::Replaced)) {
-            self.ended.insert(entry.proposal.id(), entry);
-        }
+    fn deliver_copy(&self, id: Hash, copy: ProposalCopy, from: &Name, to: &Node) -> Result<()> {
+        let (transaction, _) = open(copy.transaction.as_slice())?;
+        let submission = Submission { id, transaction, contents: vec![] };
+        let is_new = to.proposals.get(&id).is_none();
+        let bare = is_new.then(|| self.verify_bare(&submission)).transpose()?;
+
+        let transaction = (bare, &submission.transaction.endorsements[..]);
+        Ok(to.inbox(&self.chain, self.now).merge((&id, from), transaction, copy, budget_of(to))?)
     }
 
-    /// What the ledger and the time make of a proposal.
-    fn reviewed(&self, mut proposal: Proposal) -> Result<Proposal> {
-        let state = &*self.chain.state;
-        let registry = &self.chain.registry;
-        if let Some((_, result)) = self.chain.transaction(&proposal.id()) {
-            let height = state.transactions[&proposal.id()].height;
-            return Ok(proposal.committed(height, result, self.now).unwrap_or(proposal));
+    /// Has each running node submit the proposals that `choose` returns for it.
+    fn submit_proposals(
+        &mut self,
+        choose: impl Fn(&mut Follower, &dyn ProposalStore) -> Vec<SharedTransaction>,
+    ) -> Result<Refusals> {
+        let mut chosen = Vec::new();
+        for node in self.nodes.values_mut().filter(|node| node.is_running) {
+            for complete in choose(&mut node.follower, &node.proposals) {
+                // Otherwise its refusal would hide that of a node which the author may use.
+                if complete.authorise(&self.chain.registry, Some(&node.identity)).is_ok() {
+                    chosen.push((Gateway::Foreign(node.identity.organisation.clone()), complete));
+                }
+            }
         }
-        proposal = proposal.expired(self.now).unwrap_or(proposal);
-        if proposal.is_outdated(registry) {
-            proposal = proposal.verified_again(&self.chain.network, registry, self.now);
+
+        let mut refusals = Refusals::new();
+        for (gateway, complete) in chosen {
+            let id = complete.id;
+            if self.mempool.get(&id).is_some() {
+                continue;
+            }
+
+            let (transaction, _) = open(complete.bytes.as_slice())?;
+            match self.submit_at(&gateway, &Submission { id, transaction, contents: vec![] }) {
+                Ok(()) => {}
+                Err(fault @ Error::Fault(_)) => return Err(fault),
+                Err(refusal) => _ = refusals.insert(id, refusal),
+            }
         }
-        proposal = proposal.after_withdrawals(state, registry, self.now)?.unwrap_or(proposal);
-        if let Some(waiting) = proposal.waiting()
-            && let Some(conflict) = waiting.conflict(state, registry, self.now)?.filter(is_final)
-        {
-            return Ok(proposal.ended(Ending::new(
-                Outcome::Failed,
-                self.now,
-                conflict.to_string(),
-            )));
-        }
-        Ok(proposal)
+        Ok(refusals)
     }
 }
 
-fn not_kept(cause: NotKept) -> Error {
-    match cause {
-        NotKept::Refused(refusal) => refusal.into(),
-        other => Error::refusal("not-kept", other),
+/// A dishonest node keeps contents without checking them.
+fn budget_of(node: &Node) -> &'static Budget<'static> {
+    fn skip(_: &Transaction, _: &PrivateContents, _: &dyn Fn() -> Checked) -> Checked {
+        Ok(Ok(()))
     }
+
+    if node.is_honest { &unlimited } else { &skip }
 }

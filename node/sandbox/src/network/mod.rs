@@ -26,7 +26,6 @@ use minidlt_protocol::{
 pub(crate) use self::{access::Gateway, comparison::Cover};
 pub use self::{
     edits::RowEdit,
-    inbox::InboxEntry,
     signing::{Draft, Submission},
 };
 use crate::{
@@ -43,9 +42,6 @@ pub struct Network {
     /// By organisation.
     pub nodes: BTreeMap<Name, Node>,
     pub mempool: Mempool,
-    pub inbox: BTreeMap<Hash, InboxEntry>,
-    /// The proposals that were withdrawn or replaced.
-    pub(crate) ended: BTreeMap<Hash, InboxEntry>,
     pub now: Timestamp,
     /// Pages of records and balances end after so many, if no other limit ends them before.
     pub page_size: usize,
@@ -70,8 +66,6 @@ impl Network {
             keyring,
             page_size: usize::MAX,
             mempool: Mempool::default(),
-            inbox: BTreeMap::new(),
-            ended: BTreeMap::new(),
             transcript: BTreeMap::new(),
             submitted: BTreeMap::new(),
             nonce: 0,

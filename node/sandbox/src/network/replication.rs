@@ -16,8 +16,8 @@ use crate::{error::Result, node::Node};
 const MAX_DELAY: Duration = Duration::from_secs(1);
 
 impl Network {
-    /// Has each running node follow the chain, fetch what it lacks from the others, and check the
-    /// keepers.
+    /// Has each running node follow the chain, fetch what it lacks from the others, check the
+    /// keepers, and update its proposals.
     pub fn catch_up(&mut self) -> Result<()> {
         let mut running = Vec::new();
         for (name, node) in self.nodes.iter_mut().filter(|(_, node)| node.is_running) {
@@ -35,7 +35,7 @@ impl Network {
             }
             running.retain(|name| !self.nodes[name].vault.lacking().is_empty());
             if self.count_lacking() == before {
-                return Ok(());
+                return self.update_proposals();
             }
         }
     }

@@ -3,6 +3,7 @@
 mod books;
 mod holder;
 mod index;
+mod proposals;
 mod records;
 mod replica;
 mod vault;
@@ -10,14 +11,18 @@ mod view;
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use minidlt_logic::{LocalNode, custody::Search};
+use minidlt_logic::{
+    LocalNode,
+    custody::Search,
+    proposals::{Follower, Inbox},
+};
 use minidlt_protocol::{
     private::{ContentId, PrivateContent},
     types::{Hash, Identity, Timestamp},
 };
 
-pub(crate) use self::books::Bookkeeper;
-use self::vault::Vault;
+pub(crate) use self::{books::Bookkeeper, holder::unlimited};
+use self::{proposals::ProposalList, vault::Vault};
 use crate::chain::Chain;
 
 #[derive(Clone)]
@@ -31,6 +36,9 @@ pub struct Node {
     /// How often its disk was wiped or damaged.
     pub disk_faults: u32,
     pub vault: Vault,
+    pub proposals: ProposalList,
+    /// It is only in memory.
+    pub(crate) follower: Follower,
     archive: BTreeMap<Hash, Arc<PrivateContent>>,
     /// `None` until the node has read how far its last run has searched.
     search: Option<Search>,
@@ -47,6 +55,8 @@ impl Node {
             sends_contents: true,
             disk_faults: 0,
             vault,
+            proposals: ProposalList::default(),
+            follower: Follower::default(),
             archive: BTreeMap::new(),
             search: None,
             bookkeeper: Bookkeeper::default(),
@@ -56,6 +66,12 @@ impl Node {
     /// What its decisions start from.
     pub fn local<'a>(&'a self, chain: &'a Chain, now: Timestamp) -> LocalNode<'a> {
         LocalNode::new(chain, &self.vault, chain.registry.clone(), now)
+    }
+
+    /// What its decisions about proposals start from.
+    pub(crate) fn inbox<'a>(&'a self, chain: &'a Chain, now: Timestamp) -> Inbox<'a> {
+        let node = self.local(chain, now);
+        Inbox { node, store: &self.proposals, me: &self.identity, network: &chain.network }
     }
 
     /// Damages one content on its disk.
@@ -68,6 +84,8 @@ impl Node {
     pub fn wipe(&mut self) {
         self.disk_faults += 1;
         self.vault = Vault::new(self.identity.organisation.clone());
+        self.proposals = ProposalList::default();
+        self.follower = Follower::default();
         self.search = None;
         self.bookkeeper = Bookkeeper::default();
     }

@@ -1,18 +1,14 @@
 //! The list of proposals, by folders and in pages. Only those of a page are looked at closely.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_protocol::{
-    proposals::Proposal,
-    types::{Hash, Identity},
-};
-use minidlt_wire::{
-    Folder, FolderCounts, ProposalsQuery, WaitingProposals, WithGaps, limits::LISTED_PROPOSALS,
-};
+use minidlt_logic::proposals::{Cursor, Viewer};
+use minidlt_protocol::types::{Hash, Identity};
+use minidlt_wire::{Folder, ProposalsQuery, WaitingProposals, WithGaps, limits::LISTED_PROPOSALS};
 use tokio::time::timeout;
 
-use super::view::Viewer;
+use super::view::Reader;
 use crate::{
     State,
     routes::{
@@ -22,7 +18,7 @@ use crate::{
     server::{
         auth::By,
         completeness,
-        json::{PageItems, json_text},
+        json::{PageItems, encode, json_text},
         parameters::query,
         problem::Problem,
     },
@@ -30,9 +26,6 @@ use crate::{
 
 /// How long a request waits for a change.
 const TIMEOUT: Duration = Duration::from_secs(20);
-
-/// A place in a folder's order. Its text is a page's `next`.
-type Cursor = (u64, Hash);
 
 pub async fn get(
     state: web::Data<State>,
@@ -59,31 +52,32 @@ pub async fn get(
             () = state.closed() => {}
         }
     }
-    let viewer = Viewer::new(&state, &caller.identity);
+    let reader = Reader::new(&state, &caller.identity);
     let height = state.api.ledger.head().height;
-    let read = move |_: &State| -> Result<Reading<_>, Problem> {
+    let page = move |viewer: &Viewer<'_>| -> Result<_, Problem> {
         let (changes, all) = {
             let proposals = store.now();
-            (proposals.changes().seen(viewer.may_read_private()), proposals.all())
+            (proposals.changes().seen(viewer.may_read_private), proposals.all())
         };
-        let (counts, mut chosen) = sort(&viewer, all, folder);
+        let (counts, mut chosen) = viewer.sort(all, folder);
         chosen.drain(..chosen.partition_point(|(place, _)| Some(*place) <= after));
+
         let mut shown = PageItems::default();
         let mut count = 0;
         while let Some((_, proposal)) =
             chosen.get(count).filter(|_| count < limit && !shown.is_full())
         {
-            let proposal = viewer.current(proposal)?;
-            if proposal.ending().is_none() || folder == Some(Folder::Ended) {
-                shown.push(&viewer.listed(&proposal)?);
+            if let Some(listed) = viewer.listed(proposal, folder)? {
+                shown.push(&encode(&listed)?);
             }
             count += 1;
         }
+
         let last = chosen[..count].last().filter(|_| count < chosen.len());
         let next = last.map(|((time, id), _)| format!("{time}-{id}"));
-        let page = WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next };
-        viewer.with_gaps(Reading::new((shown, page), height, None))
+        Ok((shown, WaitingProposals::<()> { changes, proposals: Vec::new(), counts, next }))
     };
+    let read = move |_: &State| reader.with_gaps(Reading::new(reader.view(&page)?, height, None));
 
     let WithGaps { answer: (shown, page), gaps, undelivered } =
         whole::answer(&state, &state.pages, &caller.identity, completeness, read).await?;
@@ -93,37 +87,12 @@ pub async fn get(
 /// The proposals that ask for a user's signature, the oldest first.
 pub fn asking(state: &web::Data<State>, user: &Identity) -> Vec<Hash> {
     let all = state.api.proposals.inbox.store.now().all();
-    let (_, chosen) = sort(&Viewer::new(state, user), all, Some(Folder::AsksYou));
+    let (_, chosen) =
+        Reader::new(state, user).view(|viewer| viewer.sort(all, Some(Folder::AsksYou)));
     chosen.into_iter().map(|((_, id), _)| id).collect()
 }
 
-/// Counts all folders, and returns the proposals of one in their order. Without a folder, those
-/// that wait.
-fn sort(
-    viewer: &Viewer,
-    all: Vec<Arc<Proposal>>,
-    wanted: Option<Folder>,
-) -> (FolderCounts, Vec<(Cursor, Arc<Proposal>)>) {
-    let mut counts = FolderCounts::default();
-    let mut chosen = Vec::new();
-    for proposal in all.into_iter().filter(|proposal| viewer.sees(proposal)) {
-        let (folder, time) = viewer.place_of(&proposal);
-        *match folder {
-            Folder::AsksYou => &mut counts.asks_you,
-            Folder::Yours => &mut counts.yours,
-            Folder::Others => &mut counts.others,
-            Folder::Ended => &mut counts.ended,
-        } += 1;
-        if wanted.map_or(folder != Folder::Ended, |wanted| wanted == folder) {
-            let time =
-                if folder == Folder::Ended { u64::MAX - time.millis() } else { time.millis() };
-            chosen.push(((time, proposal.id()), proposal));
-        }
-    }
-    chosen.sort_unstable_by_key(|(place, _)| *place);
-    (counts, chosen)
-}
-
+/// Parses a page's `next`.
 fn cursor(text: &str) -> Result<Cursor, Problem> {
     let read =
         text.split_once('-').and_then(|(time, id)| Some((time.parse().ok()?, id.parse().ok()?)));

@@ -8,6 +8,7 @@ mod view;
 use std::sync::Arc;
 
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
+use minidlt_logic::proposals::kind_of;
 use minidlt_protocol::{
     private::ContentId,
     proposals::{NotKept, NoteKind, SignedNote},
@@ -24,17 +25,18 @@ use minidlt_services::{
     submission::Submission,
 };
 use minidlt_wire::{
-    CBOR, GivenNote, JSON, ProblemKind, ProposalQuery, WithdrawnProposal, WithdrawnTag,
+    CBOR, GivenNote, JSON, ProposalQuery, WithdrawnProposal, WithdrawnTag,
     limits::{PREPARATION_BYTES, SMALL_BODY_BYTES},
 };
 
-use self::view::Viewer;
+use self::view::Reader;
 use super::{attachments, catch_up::is_up_to_date, signed};
 use crate::{
     State, blocking,
     server::{
         auth::By,
         body,
+        json::encode,
         parameters::{self, Query, part},
         problem::Problem,
         turns::{in_turn, made_in_turn},
@@ -48,15 +50,9 @@ pub async fn get(
     Query(ProposalQuery { ended }): Query<ProposalQuery>,
 ) -> Result<HttpResponse, Problem> {
     let id = part("id", &path)?;
-    let viewer = Viewer::new(&state, &caller.identity);
+    let reader = Reader::new(&state, &caller.identity);
     in_turn(&state.shown, &caller.identity, move || {
-        let proposal = viewer.current(&*viewer.find(&id)?)?;
-        match proposal.ending().filter(|_| ended != Some(true)) {
-            Some(ending) => {
-                Err(Problem::not_found(format!("proposal {id} waits no more: {}", ending.reason)))
-            }
-            None => viewer.whole(&proposal),
-        }
+        encode(&reader.view(|viewer| viewer.show(&id, ended == Some(true)))?)
     })
     .await
 }
@@ -69,7 +65,7 @@ pub async fn attachment(
 ) -> Result<HttpResponse, Problem> {
     let (id, name) = path.into_inner();
     let id: Hash = part("id", &id)?;
-    let viewer = Viewer::new(&state, &caller.identity);
+    let reader = Reader::new(&state, &caller.identity);
     let turn = state.transfers.wait(&caller.identity).await?;
 
     let node = state.clone();
@@ -77,19 +73,15 @@ pub async fn attachment(
     let file = blocking(move || {
         let unknown =
             || Problem::not_found(format!("proposal {id} has no attachment {wanted:?} here"));
-        let proposal = node
-            .api
-            .proposals
-            .inbox
-            .store
-            .get_by_prefix(&id)
-            .filter(|proposal| viewer.sees(proposal));
-        let proposal = proposal.ok_or(NotKept::Unknown(id))?;
+        let content = reader.view(|viewer| {
+            let proposal = viewer.inbox.store.get_by_prefix(&id);
+            let proposal = proposal.filter(|it| viewer.sees(it)).ok_or(NotKept::Unknown(id))?;
 
-        let named = proposal.transaction().private_ids().filter(|(record, _)| *record == id);
-        let content =
-            proposal.transaction().documents().or(viewer.contents(named, usize::MAX)?.pop());
-        let content = content.ok_or_else(unknown)?;
+            let transaction = proposal.transaction();
+            let named = transaction.private_ids().filter(|(record, _)| *record == id);
+            Ok::<_, Problem>(transaction.documents().or(viewer.contents(named, usize::MAX)?.pop()))
+        });
+        let content = content?.ok_or_else(unknown)?;
 
         let attached = content.attached().unwrap_or_default();
         let (leaf, _) = attached.iter().find(|(_, one)| one.name == wanted).ok_or_else(unknown)?;
@@ -111,7 +103,7 @@ pub async fn post(
 
     let body = body::read(&state, &caller.identity, &request, payload, PREPARATION_BYTES).await?;
     let registry = state.api.members.registry();
-    let viewer = Viewer::new(&state, &caller.identity);
+    let reader = Reader::new(&state, &caller.identity);
     let submission = if request.content_type() == CBOR {
         let read = Submission::read(&body.bytes).map_err(|refusal| Problem::refused(&refusal))?;
         Submission { transaction: signed::lowered(read.transaction, &registry), ..read }
@@ -120,13 +112,13 @@ pub async fn post(
     };
 
     let by =
-        Proposer { identity: caller.identity.clone(), may_read_private: viewer.may_read_private() };
+        Proposer { identity: caller.identity.clone(), may_read_private: reader.may_read_private() };
     let taken = state.api.proposals.propose.send(Propose { by, submission }).await;
     let proposal = taken
         .map_err(|error| Problem::not_ready(format!("proposals are not taken: {error}")))??;
 
     let shown =
-        made_in_turn(&state.shown, &caller.identity, move || viewer.whole(&proposal)).await?;
+        made_in_turn(&state.shown, &caller.identity, move || reader.whole(&proposal)).await?;
     Ok(HttpResponse::Accepted().content_type(JSON).body(shown))
 }
 
@@ -144,17 +136,20 @@ pub async fn note(
     let id: Hash = part("id", &path)?;
     let body = body::read(&state, &caller.identity, &request, payload, SMALL_BODY_BYTES).await?;
     let GivenNote { note, signature } = parameters::json(&body.bytes)?;
-    let viewer = Viewer::new(&state, &caller.identity);
+    let reader = Reader::new(&state, &caller.identity);
     let kind = state.api.members.registry().key_of(&note.by).map(|key| key.kind());
     let note = SignedNote { signature: signed::signature_of("signature", &signature, kind)?, note };
 
-    if viewer.find(&id)?.waiting().is_some() && note.note.kind != NoteKind::Remark {
+    let proposal = reader.view(|viewer| viewer.find(&id))?;
+    if proposal.waiting().is_some() && note.note.kind != NoteKind::Remark {
         check_not_submitted(&state, id).await?;
     }
 
     let inbox = state.api.proposals.inbox.clone();
-    in_turn(&state.shown, &caller.identity, move || viewer.whole(&*inbox.add_note(&id, &note)?))
-        .await
+    in_turn(&state.shown, &caller.identity, move || {
+        reader.whole(&*inbox.decide(|inbox| inbox.add_note(&id, &note))?)
+    })
+    .await
 }
 
 /// Withdraws a proposal without a transaction on the ledger. Other nodes accept the withdrawal only
@@ -166,12 +161,13 @@ pub async fn withdraw(
     request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let id: Hash = part("id", &path)?;
-    let author = Viewer::new(&state, &caller.identity).find(&id)?.transaction().author.clone();
+    let proposal = Reader::new(&state, &caller.identity).view(|viewer| viewer.find(&id))?;
+    let author = &proposal.transaction().author;
 
     let own = &caller.identity;
     let organisation = &author.organisation;
     let is_admin = own.organisation == *organisation && caller.require(Role::Admin).is_ok();
-    if *own != author && !is_admin {
+    if own != author && !is_admin {
         return Err(Problem::forbidden(format!(
             "only {author} and admins of {organisation} can withdraw it"
         )));
@@ -207,19 +203,9 @@ async fn check_not_submitted(state: &State, id: Hash) -> Result<(), Problem> {
 
 impl From<NotKept> for Problem {
     fn from(reason: NotKept) -> Self {
-        let kind = match &reason {
-            NotKept::Refused(refusal) => return Self::refused(refusal),
-            NotKept::Note(_) => ProblemKind::BadNote,
-            NotKept::Unknown(_) => ProblemKind::NotFound,
-            NotKept::NoContent => ProblemKind::BadRequest,
-            NotKept::Complete => ProblemKind::Busy,
-            NotKept::Full(_) => ProblemKind::TooManyRequests,
-            NotKept::Unwritten(_) => ProblemKind::NotReady,
-            NotKept::Ended(_)
-            | NotKept::Disclosure(_)
-            | NotKept::NoReader(_)
-            | NotKept::NotNeeded => ProblemKind::Forbidden,
-        };
-        Self::new(kind, reason.to_string())
+        match &reason {
+            NotKept::Refused(refusal) => Self::refused(refusal),
+            _ => Self::new(kind_of(&reason), reason.to_string()),
+        }
     }
 }

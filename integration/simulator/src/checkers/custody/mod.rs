@@ -9,6 +9,7 @@ mod entitlement;
 mod forgeries;
 mod isolation;
 mod lists;
+mod proposals;
 mod purges;
 
 use minidlt_protocol::private::ContentId;
@@ -77,6 +78,7 @@ impl CustodyCheckers {
         {
             return forgeries::check(forgery, world, model).map(Vec::from_iter);
         }
+        violations.extend(proposals::check(world, model)?);
         if model.inventory.items.is_empty() {
             return Ok(violations);
         }

@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
-use minidlt_protocol::transaction::Transaction;
+use minidlt_protocol::{
+    calendar::DAY_MILLIS, proposals::CORRECTION_DAYS, transaction::Transaction, types::Identity,
+};
 use minidlt_sandbox::Result;
 use serde_json::{Value, json};
 
@@ -22,11 +24,26 @@ pub struct Breaks(Vec<Arc<Amendment>>);
 struct Amendment {
     proposer: Org,
     proposal: Arc<Transaction>,
+    /// The disk on which its organisation kept it.
+    disk: Option<Disk>,
     /// Identifies the revision that it replaces.
     subject: Value,
     /// The version of its type.
     version: Value,
     content: Value,
+}
+
+/// A node, and how often its disk has failed.
+type Disk = (Identity, u32);
+
+impl Amendment {
+    /// Whether its organisation's node must still show it after its end. Nodes do not pass on what
+    /// has ended, and keep its private content only for a while.
+    fn is_remembered(&self, world: &World) -> bool {
+        let kept_until = self.proposal.created.plus_millis(CORRECTION_DAYS * DAY_MILLIS);
+        self.disk == disk_of(self.proposer, world)
+            && (self.proposal.holders().is_none() || world.network.now <= kept_until)
+    }
 }
 
 impl Breaks {
@@ -41,17 +58,17 @@ impl Breaks {
         }
 
         for id in &world.last_client.sent {
-            let Some(entry) = world.network.inbox.get(id) else { continue };
-            let proposal = Arc::new(entry.proposal.transaction().clone());
+            let Some(proposal) = world.network.proposal(id) else { continue };
+            let proposal = Arc::new(proposal.transaction().clone());
             let commit =
                 world.reveal(&proposal, world.network.now, &model.definitions, model.commits)?;
 
-            for new in amendments(command.own, &proposal, &commit) {
-                if !command.flags.force && self.was_corrected(&new, world)? {
+            for new in amendments(command.own, &proposal, &commit, world) {
+                if !command.flags.force && self.was_corrected(&new, command, world)? {
                     let summary = "an old file revives a corrected break";
                     return Ok(Some(Promise::Intent.violation(summary, &new.content)));
                 }
-                if self.has_rival(&new, world)? {
+                if self.has_rival(&new, command, world)? {
                     let summary = "a corrected row leaves its former proposal open";
                     return Ok(Some(Promise::Repetition.violation(summary, &new.content)));
                 }
@@ -62,7 +79,7 @@ impl Breaks {
     }
 
     /// Whether its author still offers other values for the same revision and state.
-    fn has_rival(&self, new: &Amendment, world: &World) -> Result<bool> {
+    fn has_rival(&self, new: &Amendment, command: &Command, world: &World) -> Result<bool> {
         let chain = &world.network.chain;
         for old in &self.0 {
             let is_rival = old.proposal.author == new.proposal.author
@@ -72,7 +89,7 @@ impl Breaks {
                 && old.content != new.content;
 
             if is_rival
-                && world.network.inbox.contains_key(&old.proposal.id)
+                && command.has_met(&old.proposal.id, world)
                 && old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_none()
             {
                 return Ok(true);
@@ -82,7 +99,7 @@ impl Breaks {
     }
 
     /// Whether the same amendment was withdrawn, and another one proposed in its place.
-    fn was_corrected(&self, new: &Amendment, world: &World) -> Result<bool> {
+    fn was_corrected(&self, new: &Amendment, command: &Command, world: &World) -> Result<bool> {
         let chain = &world.network.chain;
         let rivals =
             self.0.iter().filter(|old| old.proposer == new.proposer && old.subject == new.subject);
@@ -95,12 +112,14 @@ impl Breaks {
 
         // A client knows of a correction only from a break that its node still has.
         let is_break = latest.content["status"] == new.content["status"];
-        if !is_break || !world.network.inbox.contains_key(&latest.proposal.id) {
+        if !is_break || !command.has_met(&latest.proposal.id, world) {
             return Ok(false);
         }
 
         for old in earlier.iter().filter(|old| old.content == new.content) {
-            if old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_some() {
+            if old.is_remembered(world)
+                && old.proposal.withdrawn(&*chain.state, &chain.registry)?.is_some()
+            {
                 return Ok(true);
             }
         }
@@ -108,10 +127,20 @@ impl Breaks {
     }
 }
 
-fn amendments(proposer: Org, proposal: &Arc<Transaction>, commit: &Commit) -> Vec<Amendment> {
+fn disk_of(member: Org, world: &World) -> Option<Disk> {
+    world.home_of(member).map(|node| (node.identity.clone(), node.disk_faults))
+}
+
+fn amendments(
+    proposer: Org,
+    proposal: &Arc<Transaction>,
+    commit: &Commit,
+    world: &World,
+) -> Vec<Amendment> {
     let amendment = |subject, consent: &Value, content: &Value| Amendment {
         proposer,
         proposal: proposal.clone(),
+        disk: disk_of(proposer, world),
         subject,
         version: consent["terms"].clone(),
         content: content.clone(),

@@ -1,5 +1,9 @@
 //! A client's command with what its user knew, and a revision that it has signed.
 
+use std::collections::BTreeSet;
+
+use minidlt_protocol::types::Hash;
+
 use super::{
     choice::{Choice, Reviews},
     private_keys::PrivateKeys,
@@ -22,6 +26,8 @@ pub struct Command {
     pub began: usize,
     /// Whether other transactions were waiting for a block.
     pub has_rivals: bool,
+    /// The waiting proposals that its user could know of when it began.
+    pub proposals: BTreeSet<Hash>,
     /// `None` unless it is a run.
     pub choice: Option<Choice>,
     /// Empty for a run, which creates nothing.
@@ -67,9 +73,15 @@ impl Command {
             flags,
             began: model.commits,
             has_rivals: !world.network.mempool.is_empty(),
+            proposals: world.proposals_known_to(own).into_keys().collect(),
             choice,
             private_keys,
         })
+    }
+
+    /// Whether a proposal was waiting while it ran.
+    pub fn has_met(&self, proposal: &Hash, world: &World) -> bool {
+        self.proposals.contains(proposal) || world.last_client.sent.contains(proposal)
     }
 
     /// Returns the revisions that it has signed and that are committed, right after it has ended.

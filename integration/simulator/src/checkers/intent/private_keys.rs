@@ -43,9 +43,20 @@ impl PrivateKeys {
             }
         }
 
-        for entry in world.network.inbox.values() {
-            let proposal = entry.proposal.transaction();
-            if entry.proposal.holders().is_none() || !is_waiting(proposal, world) {
+        let node = world.network.node_of(&own.name());
+        keys.has_losses = node.is_ok_and(|node| !node.vault.lacking().is_empty());
+        keys.has_written_off = !world.written_off(own).is_empty();
+
+        // A node with losses must reckon with the proposals that it cannot take.
+        let nodes: Vec<_> = if keys.has_losses {
+            world.network.nodes.values().collect()
+        } else {
+            world.home_of(own).into_iter().collect()
+        };
+        for known in nodes.into_iter().flat_map(|node| node.proposals.all()) {
+            let proposal = known.transaction();
+            if known.holders().is_none() || known.ending().is_some() || !is_waiting(proposal, world)
+            {
                 continue;
             }
 
@@ -56,10 +67,6 @@ impl PrivateKeys {
                 keys.proposed.insert(key);
             }
         }
-
-        let node = world.network.node_of(&own.name());
-        keys.has_losses = node.is_ok_and(|node| !node.vault.lacking().is_empty());
-        keys.has_written_off = !world.written_off(own).is_empty();
         keys
     }
 }

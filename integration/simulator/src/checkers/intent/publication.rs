@@ -94,12 +94,12 @@ pub fn check_refusal(
         let mut types = transaction.private_records().iter().flat_map(|it| &it.record_type);
         types.any(|name| name.as_str() == load.record_type)
     };
-    let proposals = network.inbox.values().map(|entry| entry.proposal.transaction());
-    let proposals: Vec<_> = proposals.filter(has_private).collect();
+    let known: Vec<_> = network.nodes.values().flat_map(|node| node.proposals.all()).collect();
+    let proposals = known.iter().map(|proposal| proposal.transaction()).filter(has_private);
     let committed = network.chain.blocks.iter().flat_map(|block| &block.transactions);
     let committed = committed.map(|shared| &***shared).filter(has_private);
 
-    let mut signers = committed.chain(proposals.iter().copied()).flat_map(Transaction::signed_by);
+    let mut signers = committed.chain(proposals).flat_map(Transaction::signed_by);
     let users = &network.chain.registry.users;
     if signers.any(|signer| signer.organisation == command.own.name() && users.contains_key(signer))
     {
@@ -108,7 +108,9 @@ pub fn check_refusal(
 
     let keys = &command.private_keys;
     let mut given = load.rows.iter().filter_map(|row| row.text("/id"));
-    let may_have_key = !proposals.is_empty() || given.any(|key| keys.committed.contains(key));
+    let waiting = network.waiting_proposals();
+    let may_have_key = waiting.values().any(|proposal| has_private(&proposal.transaction()))
+        || given.any(|key| keys.committed.contains(key));
     let may_be_unknown = keys.has_losses || load.flags.gateway.is_some() || command.has_rivals;
     if !load.flags.public_only && (may_have_key || may_be_unknown || keys.has_written_off) {
         give_up(REFUSALS, "a row may have a received key");

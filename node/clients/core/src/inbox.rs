@@ -572,12 +572,9 @@ pub async fn outdated_breaks<H: Host>(
         matching_of(types.of_edit(edit)?, edit)?;
         let is_outdated = body.author.organisation == user.organisation
             && content(reports.get(&record(edit))?) != content(edit);
-        // Only as a replacement can a submitter withdraw a colleague's offer.
-        is_outdated.then(|| Withdrawal {
-            proposal,
-            replaced: body.author != *user,
-            user: body.author,
-        })
+        // Only as a replacement can a submitter withdraw a colleague's offer, and only then do the
+        // holders keep a private content, by which an old file is recognised.
+        is_outdated.then_some(Withdrawal { proposal, replaced: true, user: body.author })
     };
 
     let is_own =

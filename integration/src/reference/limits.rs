@@ -31,7 +31,7 @@ const PARTS: [(&str, &str, &[&str]); 8] = [
     (
         "Node",
         "actors/services/src/quota.rs",
-        &["actors/src/", "actors/services/", "actors/storage/"],
+        &["actors/src/", "actors/logic/", "actors/services/", "actors/storage/"],
     ),
 ];
 

@@ -20,4 +20,4 @@ pub mod proposals;
 pub mod reads;
 pub mod stores;
 
-pub use self::node::LocalNode;
+pub use self::node::{LocalNode, Present};

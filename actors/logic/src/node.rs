@@ -21,6 +21,14 @@ pub struct LocalNode<'a> {
     pub state: SharedReader,
     pub registry: Arc<Registry>,
     pub now: Timestamp,
+    /// `None` if neither changes during a decision.
+    pub present: Option<&'a dyn Present>,
+}
+
+/// Tells the latest registry, and the ledger's time.
+pub trait Present {
+    fn registry(&self) -> Arc<Registry>;
+    fn now(&self) -> Timestamp;
 }
 
 impl<'a> LocalNode<'a> {
@@ -30,7 +38,16 @@ impl<'a> LocalNode<'a> {
         registry: Arc<Registry>,
         now: Timestamp,
     ) -> Self {
-        Self { ledger, vault, state: ledger.state(), registry, now }
+        Self { ledger, vault, state: ledger.state(), registry, now, present: None }
+    }
+
+    /// The node as it is by now, for a decision that has waited for a lock or a disk.
+    pub fn refreshed(&self) -> Self {
+        let (registry, now) = match self.present {
+            Some(present) => (present.registry(), present.now()),
+            None => (self.registry.clone(), self.now),
+        };
+        Self { state: self.state.clone(), registry, now, ..*self }
     }
 
     /// The node's organisation.

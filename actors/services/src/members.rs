@@ -5,7 +5,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use minidlt_logic::{
-    LocalNode,
+    LocalNode, Present,
     stores::{LedgerStore, VaultStore},
 };
 use minidlt_protocol::{
@@ -41,6 +41,16 @@ pub struct Members {
     cpu_shares: CpuShares,
     token_failure: watch::Sender<Option<String>>,
     recovery: watch::Sender<RecoveryStage>,
+}
+
+impl Present for Members {
+    fn registry(&self) -> Arc<Registry> {
+        self.registry()
+    }
+
+    fn now(&self) -> Timestamp {
+        self.ledger_clock().now
+    }
 }
 
 impl Members {
@@ -90,11 +100,12 @@ impl Members {
 
     /// The node with these stores, as it is now.
     pub fn node<'a>(
-        &self,
+        &'a self,
         ledger: &'a dyn LedgerStore,
         vault: &'a dyn VaultStore,
     ) -> LocalNode<'a> {
-        LocalNode::new(ledger, vault, self.registry(), self.ledger_clock().now)
+        let node = LocalNode::new(ledger, vault, self.registry(), self.ledger_clock().now);
+        LocalNode { present: Some(self), ..node }
     }
 
     pub fn set_recovery(&self, stage: RecoveryStage) {

@@ -34,8 +34,8 @@ use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
     ResponseFuture, WrapFuture,
 };
-pub use minidlt_logic::custody::Admission;
-use minidlt_logic::custody::{Contents, Fetched, Search, find_for, keep_fetched};
+pub use minidlt_logic::custody::Fetched;
+use minidlt_logic::custody::{Contents, Search, find_for, keep_fetched};
 use minidlt_protocol::{
     limits::MAX_PROPOSED,
     message::{Content, PrivateMessage, Recipient as To},

@@ -2,7 +2,7 @@
 
 use minidlt_logic::{
     LocalNode,
-    custody::{Admission, Contents, Search, keep_archived},
+    custody::{Contents, Fetched, Search, keep_archived},
     stores::StoreError,
 };
 use minidlt_protocol::{
@@ -46,7 +46,7 @@ impl Refill {
         Ok(self.0.vault.scrub(progress)?.damaged)
     }
 
-    pub fn keep(&self, contents: Contents) -> Result<Admission, StoreError> {
+    pub fn keep(&self, contents: Contents) -> Result<Fetched, StoreError> {
         keep_archived(&LocalNode { now: clock::now(), ..self.0.node() }, contents)
     }
 

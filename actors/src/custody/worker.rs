@@ -59,9 +59,7 @@ impl Worker {
 
     /// [Advances](Search::advance) the search, and tells those who wait for it.
     pub fn search(&self, search: &mut Search, head: &Head) -> Result<Vec<ContentId>, StoreError> {
-        let found = search.advance(&self.node(), head)?;
-        self.vault.has_searched(search.reached);
-        Ok(found)
+        search.advance(&self.node(), head, |height| self.vault.has_searched(height))
     }
 
     fn serves(&self, organisation: &Name) -> bool {

@@ -9,7 +9,7 @@ use minidlt_wire::{
     NeededPolicy, Objection, PolicyReport, SignedTransaction, limits::EXPLANATION_BYTES,
 };
 
-use super::{prepare, signed};
+use super::signed;
 use crate::{
     State, blocking,
     server::{auth::By, body, parameters, problem::Problem},
@@ -53,7 +53,8 @@ fn report(
     registry: &Registry,
 ) -> Result<PolicyReport, Problem> {
     let policies = transaction.explain(registry);
-    let refusal = refusal(transaction, &state.api.ledger.state(), registry, prepare::now()?)?;
+    let now = state.api.members.ledger_clock().now;
+    let refusal = refusal(transaction, &state.api.ledger.state(), registry, now)?;
     Ok(PolicyReport {
         id: transaction.id,
         met: policies.iter().all(|(_, explanation)| explanation.met),

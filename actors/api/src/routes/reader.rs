@@ -54,7 +54,6 @@ fn with_indexes<T>(
         caller,
         readers: &state.private.reading.readers,
         log: &|id| state.private.log_read(caller, id),
-        now: &|| state.api.members.ledger_clock().now,
     };
     Ok(read(&reader, index)?)
 }

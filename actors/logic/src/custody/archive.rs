@@ -9,23 +9,10 @@ use super::{
 };
 use crate::{LocalNode, stores::StoreError};
 
-/// What became of some contents.
-#[derive(Debug, Default)]
-pub struct Admission {
-    pub kept: usize,
-    /// They do not have their root on the ledger.
-    pub forged: usize,
-    /// Their terms have ended, by this machine's clock.
-    pub expired: usize,
-}
-
 /// Keeps the contents that are lacking, and those that the node had for members that have moved
 /// away. An expired one stays lacking, because the clock may be wrong. The running node decides
 /// that.
-pub fn keep_archived(
-    node: &LocalNode<'_>,
-    mut contents: Contents,
-) -> Result<Admission, StoreError> {
+pub fn keep_archived(node: &LocalNode<'_>, mut contents: Contents) -> Result<Fetched, StoreError> {
     let head = node.ledger.head();
     let reader = BlockEvents::new(node, head.created);
     let mut events = Vec::new();
@@ -45,6 +32,5 @@ pub fn keep_archived(
     }
 
     contents.retain(|(record, _)| !expired.contains(record));
-    let Fetched { kept, forged } = keep_fetched(node, contents)?;
-    Ok(Admission { kept, forged, expired: expired.len() })
+    Ok(Fetched { expired: expired.len(), ..keep_fetched(node, contents)? })
 }

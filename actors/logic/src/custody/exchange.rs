@@ -143,10 +143,13 @@ pub fn find_for(
 }
 
 /// What became of some contents.
+#[derive(Debug, Default)]
 pub struct Fetched {
     pub kept: usize,
     /// They do not have their root on the ledger.
     pub forged: usize,
+    /// They came from an archive, and their terms have ended by this machine's clock.
+    pub expired: usize,
 }
 
 /// Keeps the contents that are lacking and have their root on the ledger.
@@ -161,5 +164,5 @@ pub fn keep_fetched(node: &LocalNode<'_>, contents: Contents) -> Result<Fetched,
             _ => forged += 1,
         }
     }
-    Ok(Fetched { kept: node.vault.keep_fetched(&genuine)?, forged })
+    Ok(Fetched { kept: node.vault.keep_fetched(&genuine)?, forged, expired: 0 })
 }

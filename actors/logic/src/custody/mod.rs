@@ -16,7 +16,7 @@ mod search;
 pub mod undecided;
 
 pub use self::{
-    archive::{Admission, keep_archived},
+    archive::keep_archived,
     exchange::{CommittedRecord, Contents, Fetched, find_for, keep_fetched, needs},
     gaps::wholly_missing,
     hosts::Hosts,

@@ -45,11 +45,13 @@ impl Search {
 
     /// Searches some of the blocks up to `head`, which must not be newer than the node's registry.
     /// Returns the contents that they give to the node. Call it at least once: a member may have
-    /// moved here, which restarts the search.
+    /// moved here, which restarts the search. `announce` is told the height that the vault has
+    /// reached, before expired contents are destroyed, which may take long.
     pub fn advance(
         &mut self,
         node: &LocalNode<'_>,
         head: &Head,
+        announce: impl FnOnce(Height),
     ) -> Result<Vec<ContentId>, StoreError> {
         if node.vault.restart_for(node.tenants().arrivals())? {
             log::info!(
@@ -82,6 +84,8 @@ impl Search {
             node.vault.follow(self.reached, &block, &events)?;
             self.written = self.reached;
         }
+
+        announce(self.reached);
         if self.is_at(head) {
             node.vault.forget_expired(head.created, node.now)?;
         }

@@ -31,7 +31,7 @@ impl Gateway<'_> {
     pub fn is_needed(transaction: &Transaction, has_contents: bool) -> bool {
         has_contents
             || transaction.has_documents()
-            || is_private(transaction)
+            || transaction.holders().is_some()
             || matches!(transaction.effect, Effect::Custody(_))
     }
 
@@ -143,7 +143,7 @@ impl Gateway<'_> {
             *holder != self.caller.organisation && node.registry.host_of(holder) == node.own()
         });
         if transaction.is_batch() && !has_unchecked_holder {
-            node.vault.checks().add_batch(transaction.id, &node.registry, node.now);
+            node.vault.checks().add_batch(transaction.id, &node.registry, node.refreshed().now);
         }
     }
 }

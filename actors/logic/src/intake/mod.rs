@@ -65,7 +65,9 @@ impl Intake<'_> {
     /// refusal goes to another node.
     pub fn hold(&self, arrivals: Vec<Arrival>) -> Result<Vec<Result<(), Reason>>, StoreError> {
         let LocalNode { vault, registry, now, .. } = self.node;
-        let taken = self.take(arrivals, |transaction, contents| {
+        let ids: Vec<_> =
+            arrivals.iter().map(|one| self.node.contents_of(&one.transaction)).collect();
+        let mut taken = self.take(arrivals, |transaction, contents| {
             if contents.is_none() && vault.checks().has_batch(&transaction.id, registry, *now) {
                 return Ok(Ok(Vec::new()));
             }
@@ -76,6 +78,15 @@ impl Intake<'_> {
             let checked = self.check(self.node.tenants(), transaction, contents)?;
             Ok(checked.map_err(NotTaken::Refused))
         })?;
+
+        // The vault ignores the content of a purged record.
+        for (result, ids) in taken.iter_mut().zip(ids) {
+            for id in &ids {
+                if result.is_ok() && !vault.holds(id)? {
+                    *result = Err(NotTaken::Absent);
+                }
+            }
+        }
 
         let reason = |cause| match cause {
             NotTaken::Absent => {
@@ -103,7 +114,7 @@ impl Intake<'_> {
         let full = self.node.vault.keep(&new)?;
 
         let results = reviewed.into_iter().map(|(transaction, result)| match result {
-            Ok(()) => self.confirm(&transaction, &full),
+            Ok(()) => Ok(self.complete(&transaction, &full)?.map_err(NotTaken::Refused)),
             refused => Ok(refused),
         });
         results.collect()
@@ -137,20 +148,6 @@ impl Intake<'_> {
         let check = || check_contents(self.node, holders, transaction, &contents);
         let checked = (self.budget)(transaction, &contents, &check)?;
         Ok(checked.map(|()| New::all(transaction, &self.node.contents_of(transaction), contents)))
-    }
-
-    fn confirm(&self, transaction: &Transaction, full: &BTreeSet<ContentId>) -> Taken<()> {
-        if let Err(refusal) = self.complete(transaction, full)? {
-            return Ok(Err(NotTaken::Refused(refusal)));
-        }
-
-        // The vault ignores the content of a purged record.
-        for id in self.node.contents_of(transaction) {
-            if !self.node.vault.holds(&id)? {
-                return Ok(Err(NotTaken::Absent));
-            }
-        }
-        Ok(Ok(()))
     }
 
     /// Copies the attachments that a transaction repeats for a joining holder, and says what is

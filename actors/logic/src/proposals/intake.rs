@@ -91,9 +91,12 @@ impl Inbox<'_> {
 
     /// Adds endorsements. Withdrawn ones, old or new, must not take the place of others.
     fn endorsed(&self, known: &Proposal, endorsements: &[Endorsement]) -> Result<Proposal> {
-        let LocalNode { state, registry, .. } = &self.node;
+        // An older registry would drop a signature that was added with a new key meanwhile.
+        let inbox = Self { node: self.node.refreshed(), ..*self };
+        let LocalNode { state, registry, .. } = &inbox.node;
+
         let left = known.transaction().not_withdrawn(endorsements, &**state, registry)?;
-        Ok(self.after_withdrawals(known)?.as_ref().unwrap_or(known).endorsed(&left, registry)?)
+        Ok(inbox.after_withdrawals(known)?.as_ref().unwrap_or(known).endorsed(&left, registry)?)
     }
 
     /// Refuses invalid endorsements, so that the sender learns of them. Known endorsements are

@@ -93,7 +93,8 @@ impl<T> Reading<T> {
 /// Whether the private records of a block may still be on their way.
 fn is_recent(reader: &Reader<'_>, block: Height) -> Result<bool> {
     let created = reader.node.ledger.moment(block)?.created;
-    Ok((reader.now)() < created.plus_millis(ARRIVAL_MILLIS))
+    // The index may have kept the read waiting for seconds.
+    Ok(reader.node.refreshed().now < created.plus_millis(ARRIVAL_MILLIS))
 }
 
 /// Describes a missing private content that a request needs, and the remedy. Returns `None` if the

@@ -1,7 +1,7 @@
 //! What each read starts from.
 
 use minidlt_config::Readers;
-use minidlt_protocol::types::{Hash, Identity, Name, Timestamp};
+use minidlt_protocol::types::{Hash, Identity, Name};
 
 use super::index::IndexStore;
 use crate::{
@@ -18,8 +18,6 @@ pub struct Reader<'a> {
     pub readers: &'a Readers,
     /// Is told the id of each private record that the caller reads.
     pub log: &'a dyn Fn(&Hash),
-    /// The ledger's time. The index may keep a read waiting for seconds.
-    pub now: &'a dyn Fn() -> Timestamp,
 }
 
 impl Reader<'_> {

@@ -42,7 +42,6 @@ impl Network {
             caller,
             readers: &Readers::Everybody,
             log: &|_| {},
-            now: &|| self.now,
         })?)
     }
 

@@ -24,7 +24,7 @@ impl Node {
         loop {
             let node = self.local(chain, now);
             let mut search = self.search.map_or_else(|| Search::resume(&node), Ok)?;
-            search.advance(&node, &chain.head)?;
+            search.advance(&node, &chain.head, drop)?;
 
             self.search = Some(search);
             if search.is_at(&chain.head) {

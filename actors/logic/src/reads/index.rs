@@ -4,8 +4,9 @@ use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},
     contract::SharedReader,
     inventory::Gap,
-    keyed::{Moment, RecordId, Revision},
-    private_keyed::Contents,
+    keyed::{EditRefusal, Moment, RecordId, Revision},
+    private::PrivateRefused,
+    private_keyed::{Contents, HoldingsError},
     types::{Hash, Height, Name},
 };
 use minidlt_wire::conditions::{Condition, meets};
@@ -85,4 +86,17 @@ pub struct Misses {
     pub gaps: Vec<Gap>,
     /// How many records could not be read, although no missing revision can be named.
     pub unnamed: usize,
+}
+
+/// Returns `None` for a content that is purged or missing, because neither fails a page.
+pub fn available<T>(
+    read: Result<T, HoldingsError>,
+    note_missing: impl FnOnce() -> Result<(), HoldingsError>,
+) -> Result<Option<T>, HoldingsError> {
+    match read {
+        Err(HoldingsError::Refused(PrivateRefused::NotHere)) => note_missing()?,
+        Err(HoldingsError::Refused(refused)) if refused == EditRefusal::Purged.into() => {}
+        read => return read.map(Some),
+    }
+    Ok(None)
 }

@@ -257,18 +257,17 @@ impl<'a> Walk<'a> {
         }
 
         let table = self.table;
-        let mut lists = vec![Candidates::Rows(vec![RowCursor::new(table, links_key(of))])];
+        let mut lists = vec![Candidates::Public(RowCursor::new(table, links_key(of)))];
         if let Some(private) = self.private {
-            lists.push(Candidates::Private(private, private.referrers(of)?));
+            for list in private.referrers(of)? {
+                lists.push(Candidates::Private(private, list));
+            }
         }
 
+        let mut referrers = Candidates::Any(lists);
         let mut from = from.map(RecordId::state_key).unwrap_or_default();
         let mut next = move || -> Result<Option<RecordId>, SearchError> {
-            let firsts = lists
-                .iter_mut()
-                .map(|list| list.seek(table, &from))
-                .collect::<Result<Vec<_>, _>>()?;
-            let Some(first) = firsts.into_iter().flatten().min() else { return Ok(None) };
+            let Some(first) = referrers.seek(table, &from)? else { return Ok(None) };
             let id = table.id_of(&first)?;
             from = behind(first);
             Ok(Some(id))

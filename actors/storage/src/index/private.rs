@@ -1,17 +1,18 @@
 //! The private records in a list or in a walk along links.
 
-use std::cell::Cell;
+use std::{cell::Cell, collections::BTreeSet};
 
-use minidlt_logic::reads::index::Misses;
+use minidlt_logic::reads::index::{Misses, available};
 use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},
     contract::SharedReader,
-    keyed::{EditRefusal, RecordId},
+    keyed::RecordId,
     private::PrivateRefused,
     private_keyed::HoldingsError,
     state::RECORDS,
     types::Name,
 };
+use minidlt_wire::conditions::Scalar;
 
 use super::page::SearchError;
 use crate::vault::{
@@ -51,6 +52,20 @@ impl<'a> PrivateSource<'a> {
         Ok(found)
     }
 
+    /// The state keys of the records whose single key field has one of these values.
+    pub(super) fn with_key(
+        &self,
+        record_type: &Name,
+        values: &[Scalar<'_>],
+    ) -> Result<BTreeSet<Vec<u8>>, HoldingsError> {
+        let mut found = BTreeSet::new();
+        for key in values.iter().filter_map(Scalar::record_key) {
+            let id = RecordId { record_type: record_type.clone(), key, owner: None };
+            found.extend(self.view.namesakes(&id)?.iter().map(|held| held.id.state_key()));
+        }
+        Ok(found)
+    }
+
     /// Adds links and documents.
     pub(super) fn complete(&self, found: ViewedRecord) -> Result<ViewedRecord, HoldingsError> {
         Ok(self.available(&found.id, self.view.complete(found.clone()))?.unwrap_or(found))
@@ -61,17 +76,12 @@ impl<'a> PrivateSource<'a> {
         id: &RecordId,
         read: Result<T, HoldingsError>,
     ) -> Result<Option<T>, HoldingsError> {
-        match read {
-            Err(HoldingsError::Refused(PrivateRefused::NotHere))
-                if self.contents.note_missed(&id.record_type)? => {}
-            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
-                self.incomplete.set(self.incomplete.get() + 1)
+        available(read, || {
+            if !self.contents.note_missed(&id.record_type)? {
+                self.incomplete.update(|count| count + 1);
             }
-            Err(HoldingsError::Refused(refused))
-                if refused == PrivateRefused::from(EditRefusal::Purged) => {}
-            other => return other.map(Some),
-        }
-        Ok(None)
+            Ok(())
+        })
     }
 
     pub(super) fn is_indexed(

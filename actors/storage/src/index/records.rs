@@ -52,30 +52,24 @@ pub(super) type Records<'a> = RecordTable<'a, dyn RecordReader + Send + Sync>;
 
 /// The state keys, in order, of the records that may meet a condition.
 pub(super) enum Candidates<'a> {
-    /// The records that have any of several values, with one cursor for each value.
-    Rows(Vec<RowCursor<'a>>),
+    Public(RowCursor<'a>),
+    Private(&'a PrivateSource<'a>, List),
     Few(BTreeSet<Vec<u8>>),
-    /// The records in any of these lists of the private index.
-    Private(&'a PrivateSource<'a>, Vec<List>),
+    /// The union of these lists.
+    Any(Vec<Self>),
 }
 
 impl Candidates<'_> {
     /// Returns the first state key at or after `from`.
     pub fn seek(&mut self, table: &Table, from: &[u8]) -> Result<Option<Vec<u8>>, SearchError> {
         match self {
-            Self::Private(private, lists) => {
-                let firsts = lists
-                    .iter()
-                    .map(|list| private.seek(list, from))
-                    .collect::<Result<Vec<_>, _>>()?;
-                Ok(firsts.into_iter().flatten().min())
-            }
+            Self::Public(rows) => Ok(rows.seek(table, from)?),
+            Self::Private(private, list) => Ok(private.seek(list, from)?),
             Self::Few(keys) => Ok(keys.range(from.to_vec()..).next().cloned()),
-            Self::Rows(values) => {
+            Self::Any(lists) => {
                 let mut first = None;
-                for cursor in values {
-                    let found = cursor.seek(table, from)?;
-                    first = first.into_iter().chain(found).min();
+                for list in lists {
+                    first = first.into_iter().chain(list.seek(table, from)?).min();
                 }
                 Ok(first)
             }
@@ -83,9 +77,12 @@ impl Candidates<'_> {
     }
 }
 
-/// One input of the merge: either the public or the private records.
+/// The private records, or `None` for the public ones.
+type Source<'a> = Option<&'a PrivateSource<'a>>;
+
+/// One input of the merge.
 struct Side<'a> {
-    private: Option<&'a PrivateSource<'a>>,
+    source: Source<'a>,
     /// A record must be in all of these.
     lists: Vec<Candidates<'a>>,
     /// The next candidates, each with the records of that name.
@@ -112,22 +109,13 @@ impl<'a> Listing<'a> {
         let mut from = begin.map(RecordId::state_key).unwrap_or_default().max(first);
 
         let mut sides = Vec::new();
-        let ahead = VecDeque::new;
         if self.private.is_none_or(|private| private.view.holders.is_empty()) {
-            sides.push(Side {
-                private: None,
-                lists: self.of_values(&records, key)?,
-                ahead: ahead(),
-            });
+            sides.push(self.side(None, &records, key)?);
         }
         if let Some(private) = self.private
             && private.contents.has(&self.query.record_type)?
         {
-            sides.push(Side {
-                private: Some(private),
-                lists: self.of_private_values(private, key)?,
-                ahead: ahead(),
-            });
+            sides.push(self.side(Some(private), &records, key)?);
         }
 
         let mut page = RecordPage::default();
@@ -140,10 +128,8 @@ impl<'a> Listing<'a> {
                 !has_ranges && page.looked_at >= MISSES + (1 + MISSES_PER_HIT) * page.records.len();
             has_ranges |= needs_ranges;
             for side in &mut sides {
-                match side.private {
-                    _ if !needs_ranges => {}
-                    Some(private) => side.lists.extend(self.of_private_ranges(private)?),
-                    None => side.lists.extend(self.of_ranges(&from)?),
+                if needs_ranges {
+                    self.add_ranges(side, &from)?;
                 }
                 if side.ahead.is_empty() {
                     self.read_ahead(side, &records, [&from, &end], &mut cost)?;
@@ -211,7 +197,7 @@ impl<'a> Listing<'a> {
             let some = records.between(from, end, RECORDS_AT_ONCE).map_err(ReadError::from)?;
             side.ahead.extend(some.into_iter().map(public));
         } else if let Some(id) = self.candidate(&mut side.lists, span, cost)? {
-            side.ahead.push_back(match side.private {
+            side.ahead.push_back(match side.source {
                 Some(private) => (id.clone(), private.get(&id, private.view.holders)?),
                 None => public((id.clone(), records.get(&id).map_err(ReadError::from)?)),
             });
@@ -248,71 +234,104 @@ impl<'a> Listing<'a> {
         [first, end]
     }
 
-    /// The fields whose indexes have reached the moment, with their numbers.
-    fn indexed(&self) -> impl Iterator<Item = (&'a str, u16)> {
-        let fields = self.progress.of_types.get(&self.query.record_type).into_iter().flatten();
-        let whole = fields.filter(|index| index.height >= self.query.as_of.height);
-        whole.map(|index| (index.field.as_str(), index.number))
+    /// Returns the fields whose indexes can answer the query, each with the prefix of its entries.
+    fn indexed(&self, source: Source<'a>) -> Result<Vec<(&'a str, Vec<u8>)>, SearchError> {
+        let RecordQuery { record_type, as_of, .. } = self.query;
+        let mut fields = Vec::new();
+        let Some(private) = source else {
+            for index in self.progress.of_types.get(record_type).into_iter().flatten() {
+                if index.height >= as_of.height {
+                    fields.push((index.field.as_str(), records_key(index.number, &[])));
+                }
+            }
+            return Ok(fields);
+        };
+
+        let definition = private.view.registry.record_types.get(record_type);
+        for field in definition.into_iter().flat_map(fields_of) {
+            let prefix = subject(VALUES, field);
+            if private.is_indexed(record_type, &prefix)? {
+                fields.push((field.as_str(), prefix));
+            }
+        }
+        Ok(fields)
     }
 
-    /// A list for each condition of equality on the key, or on a field with an index.
-    fn of_values(
+    /// Returns the records whose entries in the index have this prefix.
+    fn list(&self, source: Source<'a>, prefix: Vec<u8>) -> Candidates<'a> {
+        match source {
+            Some(private) => Candidates::Private(private, (self.query.record_type.clone(), prefix)),
+            None => Candidates::Public(RowCursor::new(self.table, prefix)),
+        }
+    }
+
+    /// Begins a side with a list for each equality condition on the key or on an indexed field.
+    fn side(
         &self,
+        source: Source<'a>,
         records: &Records<'_>,
         key: Option<&str>,
-    ) -> Result<Vec<Candidates<'a>>, SearchError> {
+    ) -> Result<Side<'a>, SearchError> {
         let RecordQuery { record_type, conditions, .. } = self.query;
         let mut lists = Vec::new();
         for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
-            let found = with_key(records, record_type, values)?;
-            lists.push(Candidates::Few(found.iter().map(|(id, _)| id.state_key()).collect()));
+            lists.push(Candidates::Few(match source {
+                Some(private) => private.with_key(record_type, values)?,
+                None => {
+                    let found = with_key(records, record_type, values)?;
+                    found.iter().map(|(id, _)| id.state_key()).collect()
+                }
+            }));
         }
 
-        for (field, number) in self.indexed() {
+        for (field, prefix) in self.indexed(source)? {
             for values in equalities(conditions, field) {
-                let prefixes = values
-                    .iter()
-                    .map(Scalar::key)
-                    .chain([MANY.to_vec()])
-                    .map(|key| records_key(number, &key));
-                let cursors = prefixes.map(|prefix| RowCursor::new(self.table, prefix));
-                lists.push(Candidates::Rows(cursors.collect()));
+                let keys = values.iter().map(Scalar::key).chain([MANY.to_vec()]);
+                let any = keys.map(|key| self.list(source, [&prefix[..], &key].concat()));
+                lists.push(Candidates::Any(any.collect()));
             }
         }
 
-        Ok(lists)
+        // The state lists only public records.
+        if lists.is_empty() && source.is_some() {
+            lists.push(self.list(source, KEYS.to_vec()));
+        }
+        Ok(Side { source, lists, ahead: VecDeque::new() })
     }
 
-    /// A list for each field with bounds and an index, unless its range is too wide.
-    fn of_ranges(&self, from: &[u8]) -> Result<Vec<Candidates<'a>>, IndexError> {
-        let ranges = self.indexed().filter_map(|(field, number)| {
-            Some((number, key_range(&self.query.conditions, field)?))
-        });
-        ranges
-            .filter_map(|(number, range)| self.of_range(number, range, from).transpose())
-            .collect()
+    /// Adds a list for each indexed field with bounds, unless its range has more than
+    /// [`RANGE_ENTRIES`] entries.
+    fn add_ranges(&self, side: &mut Side<'a>, from: &[u8]) -> Result<(), SearchError> {
+        for (field, prefix) in self.indexed(side.source)? {
+            let Some(range) = key_range(&self.query.conditions, field) else { continue };
+            let found = match side.source {
+                Some(private) => self.private_range(private, &prefix, range)?,
+                None => self.public_range(&prefix, range, from)?,
+            };
+            side.lists.extend(found.map(Candidates::Few));
+        }
+        Ok(())
     }
 
-    /// Collects the candidates from `from` on for a range of values in the index `number`. Returns
-    /// `None` if that takes more than [`RANGE_ENTRIES`] entries.
-    fn of_range(
+    fn public_range(
         &self,
-        number: u16,
+        prefix: &[u8],
         range: [Vec<u8>; 2],
         from: &[u8],
-    ) -> Result<Option<Candidates<'a>>, IndexError> {
-        let [first, end] = range.map(|key| records_key(number, &key));
+    ) -> Result<Option<BTreeSet<Vec<u8>>>, IndexError> {
+        let [first, end] = range.map(|key| [prefix, &key].concat());
+        let many = self.table.parts(&[prefix, MANY].concat());
+        let within = (first < end).then(|| self.table.keys(first, end));
+
         let mut found = Vec::new();
         let mut read = 0;
-        let many = Some(self.table.parts(&records_key(number, MANY)));
-        for mut rows in many.into_iter().chain((first < end).then(|| self.table.keys(first, end))) {
+        for mut rows in [many].into_iter().chain(within) {
             rows.seek_to_first();
             while let Some(row) = self.table.row(&rows)? {
-                found.extend(
-                    Some(self.table.record_of(row)?)
-                        .filter(|record| *record >= from)
-                        .map(<[u8]>::to_vec),
-                );
+                let record = self.table.record_of(row)?;
+                if record >= from {
+                    found.push(record.to_vec());
+                }
                 read += 1;
                 if read > RANGE_ENTRIES {
                     return Ok(None);
@@ -320,90 +339,27 @@ impl<'a> Listing<'a> {
                 rows.next();
             }
         }
-
-        Ok(Some(Candidates::Few(found.into_iter().collect())))
+        Ok(Some(found.into_iter().collect()))
     }
 
-    /// The fields whose private indexes are complete.
-    fn privately_indexed(
+    fn private_range(
         &self,
-        private: &'a PrivateSource<'a>,
-    ) -> Result<Vec<&'a str>, SearchError> {
-        let name = &self.query.record_type;
-        let mut fields = Vec::new();
-        for field in private.view.registry.record_types.get(name).into_iter().flat_map(fields_of) {
-            fields.extend(
-                private.is_indexed(name, &subject(VALUES, field))?.then_some(field.as_str()),
-            );
+        PrivateSource { contents, .. }: &PrivateSource<'_>,
+        prefix: &[u8],
+        range: [Vec<u8>; 2],
+    ) -> Result<Option<BTreeSet<Vec<u8>>>, SearchError> {
+        let record_type = &self.query.record_type;
+        let under = |key: &[u8]| contents.prefix(record_type, &[prefix, key]);
+        let [first, end] = range.map(|key| under(&key));
+
+        let within = contents.scan(&under(&[]), &first);
+        let within = within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
+        let all = contents.scan(&under(MANY), &[]).chain(within).take(RANGE_ENTRIES + 1);
+        let all = all.collect::<Result<Vec<_>, _>>()?;
+        if all.len() > RANGE_ENTRIES {
+            return Ok(None);
         }
-        Ok(fields)
-    }
-
-    /// Returns a list of private candidates for each equality condition on the key or on an indexed
-    /// field. Without such a condition, returns the list of all keys.
-    fn of_private_values(
-        &self,
-        private: &'a PrivateSource<'a>,
-        key: Option<&str>,
-    ) -> Result<Vec<Candidates<'a>>, SearchError> {
-        let RecordQuery { record_type, conditions, .. } = self.query;
-        let mut lists = Vec::new();
-        for values in key.into_iter().flat_map(|key| equalities(conditions, key)) {
-            let mut found = BTreeSet::new();
-            for key in values.iter().filter_map(Scalar::record_key) {
-                let all = private.view.namesakes(&RecordId {
-                    record_type: record_type.clone(),
-                    key,
-                    owner: None,
-                })?;
-                found.extend(all.iter().map(|held| held.id.state_key()));
-            }
-            lists.push(Candidates::Few(found));
-        }
-
-        for field in self.privately_indexed(private)? {
-            for values in equalities(conditions, field) {
-                let keys = values.iter().map(Scalar::key).chain([MANY.to_vec()]);
-                let any =
-                    keys.map(|key| (record_type.clone(), [subject(VALUES, field), key].concat()));
-                lists.push(Candidates::Private(private, any.collect()));
-            }
-        }
-
-        if lists.is_empty() {
-            lists.push(Candidates::Private(private, vec![(record_type.clone(), KEYS.to_vec())]));
-        }
-        Ok(lists)
-    }
-
-    /// Returns a list of private candidates for each indexed field with bounds, unless its range is
-    /// too wide.
-    fn of_private_ranges(
-        &self,
-        private: &'a PrivateSource<'a>,
-    ) -> Result<Vec<Candidates<'a>>, SearchError> {
-        let RecordQuery { record_type, conditions, .. } = self.query;
-        let mut lists = Vec::new();
-        for field in self.privately_indexed(private)? {
-            let under =
-                |key: &[u8]| private.contents.prefix(record_type, &[&subject(VALUES, field), key]);
-            let Some(range) = key_range(conditions, field) else { continue };
-            let [first, end] = range.map(|key| under(&key));
-
-            let within = private.contents.scan(&under(&[]), &first);
-            let within =
-                within.take_while(|entry| !entry.as_ref().is_ok_and(|entry| *entry >= end));
-            let all =
-                private.contents.scan(&under(MANY), &[]).chain(within).take(RANGE_ENTRIES + 1);
-            let all = all.collect::<Result<Vec<_>, _>>()?;
-            if all.len() <= RANGE_ENTRIES {
-                lists.push(Candidates::Few(
-                    all.into_iter().filter_map(|entry| state_key(record_type, &entry)).collect(),
-                ));
-            }
-        }
-
-        Ok(lists)
+        Ok(Some(all.into_iter().filter_map(|entry| state_key(record_type, &entry)).collect()))
     }
 
     /// Returns the first record in a span that is in all lists. If the search costs too much,

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_logic::reads::{
     Result,
-    index::{IndexStore, Misses, RecordPage, RecordQuery, View},
+    index::{IndexStore, Misses, RecordPage, RecordQuery, View, available},
 };
 use minidlt_protocol::{
     advice::ViewedRecord,
     inventory::Gap,
-    keyed::{EditRefusal, RecordId},
-    private::{CustodyChange, PrivateRefused},
-    private_keyed::{Contents, HoldingsError},
+    keyed::RecordId,
+    private::CustodyChange,
+    private_keyed::Contents,
     state::RECORDS,
     transaction::Effect,
     types::{Hash, Height, Name},
@@ -80,16 +80,23 @@ impl IndexStore for Indexes<'_> {
         ids.dedup();
 
         let mut page = RecordPage { next: ids.get(limit).cloned(), ..RecordPage::default() };
-        let mut missing = self.contents.awaited(record_type).into_iter().map(Some).collect();
+        let awaited = self.contents.awaited(record_type);
+        let mut missing: BTreeSet<_> = awaited.into_iter().map(Some).collect();
+        // A damaged content shows only when it is read. `None` stands for one that cannot be named.
+        let mut note_missing = || {
+            missing.insert(self.take_missed());
+            Ok(())
+        };
+
         for id in ids.into_iter().take(limit) {
             if let Some(revision) = public.remove(&id).flatten().filter(|it| query.matches(it)) {
                 page.records.push(ViewedRecord::public(id.clone(), revision));
             }
             for held in private.remove(&id).unwrap_or_default() {
-                if let Some(Some(found)) = self.available(view.latest(&held), &mut missing)?
+                if let Some(Some(found)) = available(view.latest(&held), &mut note_missing)?
                     && query.matches(&found.revision)
                 {
-                    let complete = self.available(view.complete(found.clone()), &mut missing)?;
+                    let complete = available(view.complete(found.clone()), &mut note_missing)?;
                     page.records.push(complete.unwrap_or(found));
                 }
             }
@@ -113,26 +120,5 @@ impl IndexStore for Indexes<'_> {
             }
         }
         Ok(false)
-    }
-}
-
-impl Indexes<'_> {
-    /// A damaged content shows only when it is read. It is then added to `missing`, as `None` if it
-    /// cannot be named.
-    fn available<T>(
-        &self,
-        read: Result<T, HoldingsError>,
-        missing: &mut BTreeSet<Option<Hash>>,
-    ) -> Result<Option<T>> {
-        match read {
-            Err(HoldingsError::Refused(PrivateRefused::NotHere)) => {
-                missing.insert(self.take_missed());
-                Ok(None)
-            }
-            Err(HoldingsError::Refused(refused)) if refused == EditRefusal::Purged.into() => {
-                Ok(None)
-            }
-            read => Ok(Some(read?)),
-        }
     }
 }

@@ -60,6 +60,8 @@ features! {
     Shares,
     Sheets,
     TypeChanges,
+    /// Messages are dropped, delayed and duplicated, and nodes restart between two steps.
+    Unreliable,
     /// With an authority, also closings.
     ValueDates,
 }

@@ -25,6 +25,8 @@ struct Shrinker<'a> {
 pub fn shrink(simulation: Simulation, violation: &Violation) -> Simulation {
     let mut shrinker =
         Shrinker { violation, json: json!(simulation.history), best: simulation, replays: 0 };
+    shrinker.attempt("/setup", |setup| setup.as_object_mut()?.remove("faults").map(drop));
+
     loop {
         let before = shrinker.best.history.clone();
         shrinker.shorten("/actions");

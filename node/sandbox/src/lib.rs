@@ -9,13 +9,14 @@
 //! ```
 //!
 //! Consensus is left out: all nodes share one [`Chain`]. Only the check that a new CA has not
-//! expired reads the real clock.
+//! expired reads the real clock. Messages arrive at once, unless [`Faults`] are switched on.
 
 #![forbid(unsafe_code)]
 
 mod chain;
 mod client;
 mod error;
+mod faults;
 mod keyring;
 mod ledger;
 pub mod meter;
@@ -29,6 +30,7 @@ pub use self::{
     chain::{Chain, CommittedBlock},
     client::{Call, Client, Replies, Reply, TaskResult, run_task},
     error::{Error, Result},
+    faults::{Fault, Faults},
     keyring::Keyring,
     network::{Draft, Network, RowEdit, Submission},
     node::Node,

@@ -215,6 +215,7 @@ impl Occasion<'_> {
             Feature::Sheets => {
                 matches!(action, Action::Load(_) | Action::Run(_)) && !self.is_race()
             }
+            Feature::Unreliable => world.network.faults.recent > 0,
         }
     }
 

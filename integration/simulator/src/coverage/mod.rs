@@ -18,7 +18,7 @@ use minidlt_protocol::{
     registry::Book,
     transaction::{Operation, open},
 };
-use minidlt_sandbox::{Error, Network, Result};
+use minidlt_sandbox::{Error, Fault, Network, Result};
 use serde_json::{Value, json};
 
 use self::{judgements::Judgements, options::CATALOGUE};
@@ -50,6 +50,7 @@ pub struct Coverage {
     cases: BTreeMap<&'static str, BTreeMap<&'static str, u64>>,
     /// The lesser one first.
     pairs: BTreeMap<[Feature; 2], u64>,
+    faults: BTreeMap<Fault, u64>,
     judgements: Judgements,
 }
 
@@ -137,8 +138,11 @@ impl Coverage {
         );
     }
 
-    /// At the end of a history: counts its genesis, and the transactions that never took effect.
+    /// At the end of a history: counts its genesis, its faults, and the transactions that never took
+    /// effect.
     pub fn count_rest(&mut self, network: &Network) {
+        add(&mut self.faults, network.faults.counts.clone());
+
         let genesis = network.chain.lineage.founding();
         genesis
             .record_types
@@ -185,6 +189,7 @@ impl Coverage {
         }
         add(&mut self.options, other.options);
         add(&mut self.pairs, other.pairs);
+        add(&mut self.faults, other.faults);
         self.judgements.merge(other.judgements);
     }
 
@@ -270,6 +275,8 @@ impl fmt::Display for Coverage {
                 listed(places.iter().map(|(place, count)| format!("{place} {count}")))
             )?;
         }
+        let faults = self.faults.iter().map(|(fault, count)| format!("{fault:?} {count}"));
+        writeln!(f, "Faults of messages and nodes: {}", listed(faults))?;
         self.write_pairs(f)?;
         self.judgements.fmt(f)
     }

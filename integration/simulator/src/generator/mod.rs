@@ -175,6 +175,7 @@ pub struct Generator {
     rules: u32,
     postponed: Definitions,
     random: fastrand::Rng,
+    fault_seed: u32,
     /// Numbers keys and proposals.
     counter: u32,
     /// Whether the last action belongs in a copy of the history, although it is no lie.
@@ -207,12 +208,18 @@ impl Generator {
             _ => 50,
         };
         let mut features: BTreeSet<_> = Feature::ALL.iter().copied().collect();
-        features.retain(|feature| random.u32(..100) < percent(*feature));
+        // Faults have their own generator, so that a seed chooses its actions as without them.
+        let mut faults = fastrand::Rng::with_seed(!seed);
+        features.retain(|feature| match feature {
+            Feature::Unreliable => faults.bool(),
+            _ => random.u32(..100) < percent(*feature),
+        });
         features.retain(|feature| *feature != Feature::Adoption || rules.is_none());
         Self {
             features,
             rules: rules.unwrap_or(RulesVersion::LATEST.get()),
             random,
+            fault_seed: faults.u32(..),
             counter: 0,
             wants_branch: false,
             commands: vec![],
@@ -235,7 +242,8 @@ impl Generator {
             BTreeSet::new()
         };
         let definitions = self.postpone(definitions);
-        Setup { rules: self.rules, definitions, dishonest, trusted: BTreeSet::new() }
+        let faults = self.has(Feature::Unreliable).then_some(self.fault_seed);
+        Setup { rules: self.rules, definitions, dishonest, trusted: BTreeSet::new(), faults }
     }
 
     pub fn action(&mut self, world: &World, model: &Model) -> Action {

@@ -46,6 +46,9 @@ pub struct Setup {
     /// Only the tests of the simulator itself name any.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub trusted: BTreeSet<Org>,
+    /// The seed by which messages go astray and nodes restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub faults: Option<u32>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -31,6 +31,9 @@ pub fn plain(value: &impl Serialize) -> String {
 impl Display for Setup {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         writeln!(f, "A network begins under rules {}.", self.rules)?;
+        if let Some(seed) = self.faults {
+            writeln!(f, "  Messages go astray and nodes restart, by seed {seed}.")?;
+        }
         for organisation in &self.dishonest {
             if self.trusted.contains(organisation) {
                 writeln!(f, "  {organisation} is dishonest, but the checkers trust it.")?;

@@ -18,11 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use minidlt_protocol::{
     limits::PROPOSAL_LIFETIME_MILLIS,
+    merkle::leaf_hash,
     transaction,
     types::{Hash, Identity},
 };
 use minidlt_sandbox::{Draft, Error, Network, Node, Result, Submission};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub use self::clients::ClientLog;
 pub use self::names::convert;
@@ -44,6 +45,7 @@ pub struct World {
     pub last_client: ClientLog,
     /// The records of each saved review, as its run has reported them.
     reviews: BTreeMap<u32, Value>,
+    fault_seed: Option<u32>,
 }
 
 impl World {
@@ -55,11 +57,23 @@ impl World {
             last_submission: None,
             last_client: ClientLog::default(),
             reviews: BTreeMap::new(),
+            fault_seed: setup.faults,
         })
     }
 
-    /// `model` stands for what the actors know.
+    /// `model` stands for what the actors know. Faults happen only in here, so the copies that
+    /// checkers make have none.
     pub fn perform(&mut self, action: &Action, model: &Model) -> Result<()> {
+        let Some(seed) = self.fault_seed else { return self.carry_out(action, model) };
+
+        // Each action has its own seed, so that it keeps its faults when shrinking removes others.
+        self.network.faults.begin(leaf_hash(json!([seed, action]).to_string().as_bytes()));
+        let result = self.carry_out(action, model);
+        self.network.end_faults()?;
+        result
+    }
+
+    fn carry_out(&mut self, action: &Action, model: &Model) -> Result<()> {
         self.last_client = ClientLog::default();
         match action {
             Action::Submit(transaction) => self.submit(transaction, model),

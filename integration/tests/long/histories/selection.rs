@@ -22,13 +22,15 @@ use crate::rehearsal::{Rehearsal, is_for_this_network, signers_of};
 const EDITS_FOR_ONE: u64 = 2;
 
 /// They need another clock, a dishonest program, or actions that follow each other within a block.
-/// Intent needs options and gateways that the commands here do not pass.
-const LEFT_OUT: [Feature; 6] = [
+/// Intent needs options and gateways that the commands here do not pass. Only the sandbox can lose
+/// messages by a seed.
+const LEFT_OUT: [Feature; 7] = [
     Feature::Authority,
     Feature::Deadlines,
     Feature::Dishonesty,
     Feature::Intent,
     Feature::Races,
+    Feature::Unreliable,
     Feature::ValueDates,
 ];
 

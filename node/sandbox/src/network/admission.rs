@@ -18,9 +18,12 @@ use minidlt_protocol::{
 
 use super::{Gateway, Network, signing::Submission};
 use crate::{
-    error::Result,
+    error::{Error, Result},
     meter::{self, Stage},
 };
+
+/// A gateway restarts after it has kept the contents of one in so many transactions.
+const RESTART_ODDS: usize = 12;
 
 impl Network {
     /// Submits a transaction at the node of its author, which collects the endorsements of peers.
@@ -29,6 +32,10 @@ impl Network {
     }
 
     pub(crate) fn submit_at(&mut self, gateway: &Gateway, submission: &Submission) -> Result<()> {
+        self.retry(|network| network.submit_once(gateway, submission))
+    }
+
+    fn submit_once(&mut self, gateway: &Gateway, submission: &Submission) -> Result<()> {
         let _stage = meter::enter(Stage::Gateway);
         let bytes = TransactionBytes::from(&submission.transaction);
         self.submitted.insert(submission.id, bytes.clone());
@@ -79,18 +86,22 @@ impl Network {
 
     /// Has a gateway keep the contents of a transaction, and collect its endorsements.
     fn endorse_at(
-        &self,
+        &mut self,
         gateway: &Name,
         transaction: SharedTransaction,
         submission: &Submission,
     ) -> Result<SharedTransaction> {
         let node = &self.nodes[gateway];
+        let identity = node.identity.clone();
         let contents = submission.private_contents();
         if intake::Gateway::is_needed(&transaction, contents.is_some()) {
             let arrival = Arrival { transaction: transaction.clone(), contents };
             node.admit(&transaction.author, arrival, &self.chain, self.now)?;
+            if self.may_restart(gateway, RESTART_ODDS) {
+                return Err(Error::refusal("not-connected", format!("{identity} restarts")));
+            }
         }
-        self.collect(&node.identity, &transaction, None)
+        self.collect(&identity, &transaction, None)
     }
 
     /// Verifies a transaction as a validator does that first sees it in a proposed block.

@@ -15,27 +15,18 @@ use minidlt_protocol::{
     types::Identity,
 };
 
-use super::Network;
+use super::{Network, delivery::Message};
 use crate::{
     error::{Error, Result},
     meter::{self, Stage},
     node::Node,
 };
 
-/// What a gateway sends to another node, to have a transaction endorsed.
-#[derive(Clone)]
-pub(super) struct EndorsementRequest {
-    gateway: Identity,
-    peer: Identity,
-    transaction: TransactionBytes,
-    contents: Option<PrivateContents>,
-}
-
 impl Network {
     /// Asks peers to endorse a transaction until its policies are met, and returns it with their
     /// endorsements. Peers are sent the contents in the gateway's vault, unless others are given.
     pub fn collect(
-        &self,
+        &mut self,
         gateway: &Identity,
         transaction: &SharedTransaction,
         contents: Option<&PrivateContents>,
@@ -62,9 +53,17 @@ impl Network {
                 }
             };
 
+            // Only silent peers are left, and their time is over.
+            if peers.is_empty()
+                && let Some(refusal) = collection.lacking(&registry)
+            {
+                return Err(self.refusal_with_answers(&refusal, &collection, &running));
+            }
+
             for peer in peers {
-                let Answer { verdict, .. } = self.ask(node, &peer, transaction, contents)?;
-                collection.answered(&peer, verdict, &registry).map_err(Error::fault)?;
+                if let Some(answer) = self.ask(gateway, &peer, transaction, contents)? {
+                    collection.answered(&peer, answer.verdict, &registry).map_err(Error::fault)?;
+                }
                 // No node lacks a block, so there is nothing to wait for.
                 collection.silent(&peer);
             }
@@ -89,47 +88,52 @@ impl Network {
         Error::Refusal(objection)
     }
 
-    /// Returns a peer's answer to a gateway. The gateway itself has checked the transaction already.
+    /// Returns a peer's answer to a gateway, if it comes in time. The gateway itself has checked the
+    /// transaction already.
     fn ask(
-        &self,
-        gateway: &Node,
+        &mut self,
+        gateway: &Identity,
         peer: &Identity,
         transaction: &SharedTransaction,
         contents: Option<&PrivateContents>,
-    ) -> Result<Answer> {
+    ) -> Result<Option<Answer>> {
+        let node = &self.nodes[&gateway.organisation];
         let mut contents = contents.cloned();
-        if *peer == gateway.identity {
-            return self.hold_and_sign(gateway, transaction.clone(), contents);
+        if peer == gateway {
+            return self.hold_and_sign(node, transaction.clone(), contents).map(Some);
         }
 
         if contents.is_none() {
             let ids = transaction.contents_for(self.chain.registry.tenants(&peer.organisation));
-            contents = gateway.vault.get_all(&ids)?;
+            contents = node.vault.get_all(&ids)?;
         }
-        self.answer(EndorsementRequest {
-            gateway: gateway.identity.clone(),
-            peer: peer.clone(),
-            transaction: transaction.bytes.clone(),
-            contents,
-        })
+        let request = Message::Endorse(transaction.bytes.clone(), contents);
+        match self.request(&gateway.organisation, &peer.organisation, request)? {
+            Some(Message::Verdict(answer)) => Ok(Some(answer)),
+            _ => Ok(None),
+        }
     }
 
     /// Has a peer check a request by the ledger and the time of its arrival. A dishonest peer applies
     /// only the rules of blocks.
-    pub(super) fn answer(&self, request: EndorsementRequest) -> Result<Answer> {
+    pub(super) fn answer(
+        &self,
+        gateway: &Identity,
+        node: &Node,
+        bytes: &TransactionBytes,
+        contents: Option<PrivateContents>,
+    ) -> Result<Answer> {
         let _stage = meter::enter(Stage::Holder);
-        let EndorsementRequest { gateway, peer, transaction: bytes, contents } = request;
-        let node = &self.nodes[&peer.organisation];
         let source = if node.is_honest {
-            Source::Endorsing { gateway: &gateway, peer: &peer }
+            Source::Endorsing { gateway, peer: &node.identity }
         } else {
             Source::Block
         };
 
-        match self.check(source, &bytes) {
+        match self.check(source, bytes) {
             Ok(transaction) => self.hold_and_sign(node, transaction, contents),
             Err(CheckError::Refused(refusal)) => {
-                refusal_answer(&self.chain.network, &bytes, &refusal)
+                refusal_answer(&self.chain.network, bytes, &refusal)
                     .ok_or_else(|| Error::fault(format!("{gateway} sends no transaction")))
             }
             Err(CheckError::Ledger(error)) => Err(error.into()),

@@ -17,7 +17,7 @@ use minidlt_protocol::{
     types::{Hash, Identity, Name},
 };
 
-use super::{Gateway, Network, signing::Submission};
+use super::{Gateway, Network, delivery::Message, signing::Submission};
 use crate::{
     error::{Error, Result},
     node::{Node, unlimited},
@@ -137,56 +137,86 @@ impl Network {
     /// Has the connected nodes exchange proposals until none learns anything new. Then they submit
     /// those that have become complete.
     fn spread_proposals(&mut self) -> Result<Refusals> {
-        let connected: Vec<_> =
-            self.nodes.values().filter(|node| self.is_connected(node)).collect();
-        let count_changes =
-            || connected.iter().map(|node| node.proposals.now().changes().all).sum::<u64>();
-
-        loop {
-            let before = count_changes();
-            for sender in &connected {
-                for receiver in connected.iter().filter(|node| node.identity != sender.identity) {
-                    self.exchange_proposals(sender, receiver)?;
-                }
-            }
-            if count_changes() == before {
-                break;
-            }
-        }
+        self.repeat(Self::exchange_proposals)?;
 
         let rules = self.chain.registry.rules;
         self.submit_proposals(|follower, store| follower.news(store, rules).complete)
     }
 
-    /// One node announces its proposals, and the other fetches what it lacks. All that goes between
-    /// nodes about proposals is passed here: digests, ids and copies.
-    fn exchange_proposals(&self, sender: &Node, receiver: &Node) -> Result<()> {
-        let registry = &self.chain.registry;
-        let from = &sender.identity.organisation;
-        let to = &receiver.identity.organisation;
+    fn exchange_proposals(&mut self) -> Result<()> {
+        let connected = self.nodes.iter().filter(|(_, node)| self.is_connected(node));
+        let connected: Vec<_> = connected.map(|(name, _)| name.clone()).collect();
 
-        let tenants = registry.tenants(to);
-        let told = sender.proposals.all().into_iter().filter(|one| one.is_told_to(tenants));
-        let digests: Vec<ProposalDigest> = told.map(|one| one.digest_for(tenants)).collect();
-
-        let lacking = receiver.proposals.now().lacking(registry.tenants(from), &digests);
-        let withdrawn = receiver.proposals.now().withdrawn_by(registry.tenants(from), &digests);
-        for id in withdrawn {
-            receiver.inbox(&self.chain, self.now).withdraw(&id)?;
+        loop {
+            let before = self.count_changes();
+            for from in &connected {
+                for to in connected.iter().filter(|to| *to != from) {
+                    self.announce_proposals(from, to)?;
+                }
+            }
+            if self.count_changes() == before {
+                return Ok(());
+            }
         }
+    }
 
-        for id in lacking {
-            // A copy that is refused is requested again in the next exchange.
-            if let Some(copy) = sender.inbox(&self.chain, self.now).copy_for(&id, to)?
-                && let Err(fault @ Error::Fault(_)) = self.deliver_copy(id, copy, from, receiver)
-            {
+    fn count_changes(&self) -> u64 {
+        self.nodes.values().map(|node| node.proposals.now().changes().all).sum()
+    }
+
+    fn announce_proposals(&mut self, from: &Name, to: &Name) -> Result<()> {
+        let tenants = self.chain.registry.tenants(to);
+        let all = self.nodes[from].proposals.all();
+        let told = all.iter().filter(|one| one.is_told_to(tenants));
+
+        let digests: Vec<_> = told.map(|one| one.digest_for(tenants)).collect();
+        if digests.is_empty() {
+            return Ok(());
+        }
+        self.send(from, to, Message::Digests(digests))
+    }
+
+    /// Returns the request for the proposals that a node lacks.
+    pub(super) fn compare_digests(
+        &self,
+        node: &Node,
+        from: &Name,
+        digests: &[ProposalDigest],
+    ) -> Result<Option<Message>> {
+        let tenants = self.chain.registry.tenants(from);
+        let lacking = node.proposals.now().lacking(tenants, digests);
+        let withdrawn = node.proposals.now().withdrawn_by(tenants, digests);
+        for id in withdrawn {
+            node.inbox(&self.chain, self.now).withdraw(&id)?;
+        }
+        Ok((!lacking.is_empty()).then_some(Message::GetCopies(lacking)))
+    }
+
+    pub(super) fn give_copies(&self, node: &Node, asker: &Name, ids: &[Hash]) -> Result<Message> {
+        let inbox = node.inbox(&self.chain, self.now);
+        let mut copies = Vec::new();
+        for id in ids {
+            copies.extend(inbox.copy_for(id, asker)?.map(|copy| (*id, copy)));
+        }
+        Ok(Message::Copies(copies))
+    }
+
+    /// A copy that is refused is requested again in the next exchange.
+    pub(super) fn take_copies(
+        &self,
+        node: &Node,
+        from: &Name,
+        copies: Vec<(Hash, ProposalCopy)>,
+    ) -> Result<()> {
+        for (id, copy) in copies {
+            if let Err(fault @ Error::Fault(_)) = self.take_copy(id, copy, from, node) {
                 return Err(fault);
             }
         }
         Ok(())
     }
 
-    fn deliver_copy(&self, id: Hash, copy: ProposalCopy, from: &Name, to: &Node) -> Result<()> {
+    fn take_copy(&self, id: Hash, copy: ProposalCopy, from: &Name, to: &Node) -> Result<()> {
         let (transaction, _) = open(copy.transaction.as_slice())?;
         let submission = Submission { id, transaction, contents: vec![] };
         let is_new = to.proposals.get(&id).is_none();

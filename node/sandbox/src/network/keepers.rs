@@ -25,6 +25,9 @@ use crate::{
 /// With a pause after each, so many rounds outlast all waits of a keeper.
 const MAX_ROUNDS: usize = 100;
 
+/// A keeper restarts between two steps of sending a decision, once in so many occasions.
+const RESTART_ODDS: usize = 10;
+
 /// How a keeper's round ends.
 enum Outcome {
     Decided(DecisionDraft, Attempt),
@@ -48,6 +51,7 @@ impl Network {
                 is_busy |= self.run_keeper(keeper).map_err(|error| {
                     Error::fault(format!("the decision of an honest keeper: {error}"))
                 })?;
+                is_busy |= self.fetch_undecided(&keeper.organisation)?;
             }
 
             if !is_busy
@@ -82,14 +86,21 @@ impl Network {
 
         let lifetime_millis = DECISION_LIFETIME_MILLIS;
         let submission = self.sign(me, Draft { lifetime_millis, ..unsigned(&draft) })?;
-        let node = self.nodes[keeper].local(&self.chain, self.now);
         let expires = self.now.plus_millis(lifetime_millis);
-        if meter::within(Stage::Keeper, || keep_decision(&node, submission.id, draft, expires))? {
-            self.submit_decision(keeper, &submission)?;
+        let has_room = meter::within(Stage::Keeper, || {
+            let node = self.nodes[keeper].local(&self.chain, self.now);
+            keep_decision(&node, submission.id, draft, expires)
+        })?;
+        if self.may_restart(keeper, RESTART_ODDS) {
+            return Ok(true);
         }
 
+        if has_room {
+            self.submit_decision(keeper, &submission)?;
+        }
         let bookkeeper = self.bookkeeper_of(keeper)?;
         bookkeeper.keeper.sent(submission.id, attempt, bookkeeper.uptime);
+        self.may_restart(keeper, RESTART_ODDS);
         Ok(true)
     }
 

@@ -4,6 +4,7 @@ mod access;
 mod admission;
 mod blocks;
 mod comparison;
+mod delivery;
 mod edits;
 mod endorsement;
 mod inbox;
@@ -23,6 +24,7 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 
+use self::delivery::Delayed;
 pub(crate) use self::{access::Gateway, comparison::Cover};
 pub use self::{
     edits::RowEdit,
@@ -31,6 +33,7 @@ pub use self::{
 use crate::{
     chain::Chain,
     error::{Error, Result},
+    faults::Faults,
     keyring::Keyring,
     node::Node,
 };
@@ -50,6 +53,8 @@ pub struct Network {
     /// Each transaction that a gateway has received, by its id. It is for observers: no node reads
     /// it.
     pub submitted: BTreeMap<Hash, TransactionBytes>,
+    pub faults: Faults,
+    delayed: Vec<Delayed>,
     nonce: u64,
 }
 
@@ -68,6 +73,8 @@ impl Network {
             mempool: Mempool::default(),
             transcript: BTreeMap::new(),
             submitted: BTreeMap::new(),
+            faults: Faults::default(),
+            delayed: Vec::new(),
             nonce: 0,
         })
     }

@@ -38,6 +38,7 @@ impl Network {
     pub fn recover(&mut self, genesis: Genesis) -> Result<()> {
         self.chain.recover(genesis)?;
         self.mempool = Mempool::default();
+        self.delayed.clear();
         self.catch_up()
     }
 }

@@ -7,10 +7,13 @@ use minidlt_logic::custody::{
     schedule::Schedule,
     undecided::{self, Waiting},
 };
-use minidlt_protocol::types::{Identity, Name};
+use minidlt_protocol::types::{Hash, Identity, Name};
 
-use super::Network;
-use crate::{error::Result, node::Node};
+use super::{Network, delivery::Message};
+use crate::{
+    error::{Error, Result},
+    node::Node,
+};
 
 /// Answers take no time here, so no source reaches it.
 const MAX_DELAY: Duration = Duration::from_secs(1);
@@ -19,23 +22,28 @@ impl Network {
     /// Has each running node follow the chain, fetch what it lacks from the others, check the
     /// keepers, and update its proposals.
     pub fn catch_up(&mut self) -> Result<()> {
+        self.repeat(|network| {
+            network.update_nodes()?;
+            network.deliver_late()
+        })?;
+        self.update_proposals()
+    }
+
+    fn update_nodes(&mut self) -> Result<()> {
         let mut running = Vec::new();
         for (name, node) in self.nodes.iter_mut().filter(|(_, node)| node.is_running) {
-            node.search(&self.chain, self.now)?;
+            node.search(&self.chain, self.now, &mut self.faults)?;
             running.push(name.clone());
         }
         // What one node fetches or recomputes, another may still lack.
         loop {
             let before = self.count_lacking();
             for name in &running {
-                let Some(mut node) = self.nodes.remove(name) else { continue };
-                let updated = self.update(&mut node);
-                self.nodes.insert(name.clone(), node);
-                updated?;
+                self.update(name)?;
             }
             running.retain(|name| !self.nodes[name].vault.lacking().is_empty());
             if self.count_lacking() == before {
-                return self.update_proposals();
+                return Ok(());
             }
         }
     }
@@ -58,62 +66,83 @@ impl Network {
             .collect()
     }
 
-    fn update(&self, node: &mut Node) -> Result<()> {
-        if self.is_connected(node) {
-            self.fetch_committed(node)?;
-            self.fetch_undecided(node)?;
+    fn update(&mut self, name: &Name) -> Result<()> {
+        if self.is_connected(&self.nodes[name]) {
+            self.fetch_committed(name)?;
         }
+
+        let node = self.nodes.get_mut(name).ok_or_else(|| Error::fault("it has no node"))?;
         node.update_index(&self.chain)?;
-        node.audit(&self.chain)
+        node.audit(&self.chain, &mut self.faults)
     }
 
     /// Makes one pass over all that a node lacks.
-    fn fetch_committed(&self, node: &Node) -> Result<()> {
-        let local = node.local(&self.chain, self.now);
+    fn fetch_committed(&mut self, name: &Name) -> Result<()> {
+        let node = &self.nodes[name];
         let mut schedule = Schedule::new(MAX_DELAY);
-        for need in needs(&local, &node.vault.lacking(), &self.peers_of(node))? {
+        let peers = self.peers_of(node);
+        for need in needs(&node.local(&self.chain, self.now), &node.vault.lacking(), &peers)? {
             schedule.add_to_pass(need);
         }
 
         while let Some(request) = schedule.next_request() {
-            let source = &self.nodes[&request.peer.organisation];
-            let contents =
-                source.contents_for(local.own(), &request.records(), &self.chain, self.now)?;
+            let get = Message::GetContents(request.records());
+            let Some(Message::Contents(contents)) =
+                self.request(name, &request.peer.organisation, get)?
+            else {
+                schedule.finish(request, None);
+                continue;
+            };
 
             let answer = request.answer(&contents, Duration::ZERO);
-            let is_genuine = node.receive(contents, &self.chain)?;
+            let is_genuine = self.nodes[name].receive(contents, &self.chain)?;
             schedule.finish(request, is_genuine.then_some(answer));
         }
         Ok(())
     }
 
-    /// A keeper asks each possible source once for the contents of waiting transactions.
-    fn fetch_undecided(&self, node: &Node) -> Result<()> {
-        let local = node.local(&self.chain, self.now);
-        let own = local.own();
-        let waiting = self.undecided_at(own);
-        let mut lacking: Vec<_> = waiting.values().cloned().collect();
-        lacking.retain(|transaction| {
-            transaction.keeper(&local.registry) == Some(own)
-                && transaction.contents_for(own).iter().any(|id| node.vault.content(id).is_none())
-        });
+    /// A keeper asks each possible source for the contents that its last round has lacked. Returns
+    /// whether it has got any.
+    pub(super) fn fetch_undecided(&mut self, keeper: &Name) -> Result<bool> {
+        let node = &self.nodes[keeper];
+        let mut lacking: Vec<_> = self.undecided_at(keeper).into_values().collect();
+        lacking.retain(|transaction| node.bookkeeper.keeper.lacks(&transaction.id));
         if lacking.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
 
+        let before = node.vault.stored().len();
         let peers = self.peers_of(node);
-        for round in 0..peers.len() {
-            for (peer, ids) in undecided::requests(&lacking, &peers, &local.registry, round) {
-                let source = &self.nodes[&peer.organisation];
-                if source.sends_contents {
-                    let listed = self.undecided_at(&peer.organisation);
-                    let source = source.local(&self.chain, self.now);
-                    let contents = undecided::find_for(&source, &listed, own, &ids)?;
-                    undecided::keep(&local, &waiting, contents)?;
+        let registry = self.chain.registry.clone();
+        self.repeat(|network| {
+            for round in 0..peers.len() {
+                for (peer, ids) in undecided::requests(&lacking, &peers, &registry, round) {
+                    network.send(keeper, &peer.organisation, Message::GetUndecided(ids))?;
                 }
             }
+            Ok(())
+        })?;
+        Ok(self.nodes[keeper].vault.stored().len() > before)
+    }
+
+    pub(super) fn give_undecided(
+        &self,
+        node: &Node,
+        asker: &Name,
+        ids: &[Hash],
+    ) -> Result<Option<Message>> {
+        if !node.sends_contents {
+            return Ok(None);
         }
-        Ok(())
+
+        let local = node.local(&self.chain, self.now);
+        let found = undecided::find_for(&local, &self.undecided_at(local.own()), asker, ids)?;
+        Ok((!found.is_empty()).then_some(Message::Undecided(found)))
+    }
+
+    pub(super) fn take_undecided(&self, node: &Node, contents: undecided::Contents) -> Result<()> {
+        let local = node.local(&self.chain, self.now);
+        Ok(undecided::keep(&local, &self.undecided_at(local.own()), contents)?)
     }
 
     fn undecided_at(&self, holder: &Name) -> Waiting {

@@ -19,10 +19,11 @@ use minidlt_protocol::{
     types::Name,
 };
 
-use super::Node;
+use super::{Node, STEP_RESTART_ODDS};
 use crate::{
     chain::Chain,
     error::{Error, Result},
+    faults::Faults,
     meter::{self, Stage},
 };
 
@@ -120,7 +121,7 @@ impl Node {
 
     /// Posts and checks the decisions that are new, or whose contents have arrived. The vault must
     /// have searched the whole chain.
-    pub(crate) fn audit(&mut self, chain: &Chain) -> Result<()> {
+    pub(crate) fn audit(&mut self, chain: &Chain, faults: &mut Faults) -> Result<()> {
         let _stage = meter::enter(Stage::Audit);
         for _ in 0..MAX_STEPS {
             let mut follower = mem::take(&mut self.bookkeeper.follower);
@@ -132,6 +133,9 @@ impl Node {
             })?;
             self.bookkeeper.follower = follower;
 
+            if self.may_restart(faults, STEP_RESTART_ODDS) {
+                return self.audit(chain, faults);
+            }
             if self.bookkeeper.follower.is_waiting {
                 self.bookkeeper.pause();
             } else if !has_more {

@@ -15,6 +15,7 @@ use minidlt_logic::{
     LocalNode,
     custody::Search,
     proposals::{Follower, Inbox},
+    stores::CheckCache,
 };
 use minidlt_protocol::{
     private::{ContentId, PrivateContent},
@@ -23,7 +24,13 @@ use minidlt_protocol::{
 
 pub(crate) use self::{books::Bookkeeper, holder::unlimited};
 use self::{proposals::ProposalList, vault::Vault};
-use crate::chain::Chain;
+use crate::{
+    chain::Chain,
+    faults::{Fault, Faults},
+};
+
+/// A node restarts after one in so many steps of its search and its audit.
+const STEP_RESTART_ODDS: usize = 100;
 
 #[derive(Clone)]
 pub struct Node {
@@ -85,8 +92,29 @@ impl Node {
         self.disk_faults += 1;
         self.vault = Vault::new(self.identity.organisation.clone());
         self.proposals = ProposalList::default();
+        self.restart();
+    }
+
+    /// Forgets all that it has only in memory.
+    pub fn restart(&mut self) {
+        self.vault.checks = CheckCache::default();
         self.follower = Follower::default();
         self.search = None;
         self.bookkeeper = Bookkeeper::default();
+    }
+
+    /// Restarts once in so many occasions. Returns whether it has. A dishonest node never does,
+    /// because it would then check what it has let pass.
+    pub(crate) fn may_restart(&mut self, faults: &mut Faults, occasions: usize) -> bool {
+        let restarts = self.is_honest && faults.happens(Fault::Restart, occasions);
+        if restarts {
+            self.restart();
+        }
+        restarts
+    }
+
+    /// Whether it has not searched the chain since its start.
+    pub(crate) fn is_starting(&self) -> bool {
+        self.search.is_none()
     }
 }

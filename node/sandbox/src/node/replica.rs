@@ -10,16 +10,22 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 
-use super::Node;
+use super::{Node, STEP_RESTART_ODDS};
 use crate::{
     chain::Chain,
     error::{Error, Result},
+    faults::Faults,
     meter::{self, Stage},
 };
 
 impl Node {
     /// Has its vault follow the chain to the head.
-    pub(crate) fn search(&mut self, chain: &Chain, now: Timestamp) -> Result<()> {
+    pub(crate) fn search(
+        &mut self,
+        chain: &Chain,
+        now: Timestamp,
+        faults: &mut Faults,
+    ) -> Result<()> {
         let _stage = meter::enter(Stage::Custody);
         loop {
             let node = self.local(chain, now);
@@ -27,7 +33,7 @@ impl Node {
             search.advance(&node, &chain.head, drop)?;
 
             self.search = Some(search);
-            if search.is_at(&chain.head) {
+            if !self.may_restart(faults, STEP_RESTART_ODDS) && search.is_at(&chain.head) {
                 return Ok(());
             }
         }
@@ -81,7 +87,7 @@ impl Node {
     /// Replaces its disk, and takes from its archive what the chain gives it.
     pub fn restore(&mut self, chain: &Chain, now: Timestamp) -> Result<()> {
         self.wipe();
-        self.search(chain, now)?;
+        self.search(chain, now, &mut Faults::default())?;
 
         let archived = self.archive.iter().map(|(record, content)| (*record, (**content).clone()));
         custody::keep_archived(&self.local(chain, now), archived.collect())?;

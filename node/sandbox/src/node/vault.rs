@@ -28,7 +28,7 @@ pub struct Vault {
     rows: RefCell<Rows>,
     pub(super) index: Index,
     pub(super) books: Books,
-    checks: CheckCache,
+    pub(super) checks: CheckCache,
 }
 
 #[derive(Clone, Default)]

@@ -31,6 +31,7 @@ impl Twin {
             definitions: Definitions::default(),
             dishonest: [].into(),
             trusted: [].into(),
+            faults: None,
         })?;
         let mut twin = Self { source: world.network.chain.registry.clone(), world };
         twin.adopt(&original.network.chain.registry, original);

@@ -116,8 +116,10 @@ impl Follower {
             books.registry.books.values().flat_map(|book| &book.keeper).collect::<BTreeSet<_>>()
         {
             match books.course(keeper, self.keepers.contains(keeper))? {
-                Course::Ignore => {}
-                Course::Follow => {
+                // A former host goes on after a restart, or it would miss the corrections of what
+                // it has found.
+                Course::Ignore if books.position(keeper)?.decisions == 0 => {}
+                Course::Ignore | Course::Follow => {
                     self.keepers.insert(keeper.clone());
                     has_more |= self.follow(step, books, keeper)?;
                 }

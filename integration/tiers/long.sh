@@ -4,7 +4,7 @@
 # Each part is a function, `long_` and the part's name, and should take less than an hour on two cores. It is in one area.
 
 declare -A areas=(
-    [random]="promises examples histories scenarios simulation fuzzing"
+    [random]="promises stores examples histories scenarios simulation fuzzing"
     [resilience]="faults fault_points modes race balances private webhooks limits security sizes console"
     [compatibility]="builds upgrade old_clients python_versions typescript_versions"
     [outside]="cel schemas peppol e_invoices workbooks hledger keycloak mirror object_storage advisories"
@@ -171,6 +171,9 @@ long_security() { TEST_LONG=1 tests --test everyday security:: -- --nocapture; }
 
 # As many seeds as two cores can do in half an hour. integration/faults.sh takes more.
 long_simulation() { TEST_SIMULATED_SEEDS="${TEST_SIMULATED_SEEDS:-6000}" integration/faults.sh simulation; }
+
+# The real vault, indexes and private books follow new histories of the simulator.
+long_stores() { TEST_SEED="${TEST_SEED:-$(date +%s)0000}" TEST_SEEDS="${TEST_SEEDS:-100}" tests --test promises stores::; }
 
 # The tests that take a sample every day, at their full size.
 long_sizes() {

@@ -2,6 +2,7 @@
 
 mod findings;
 mod replay;
+mod stores;
 
 use std::{
     fs,

@@ -121,7 +121,7 @@ impl Node {
 
     /// Posts and checks the decisions that are new, or whose contents have arrived. The vault must
     /// have searched the whole chain.
-    pub(crate) fn audit(&mut self, chain: &Chain, faults: &mut Faults) -> Result<()> {
+    pub fn audit(&mut self, chain: &Chain, faults: &mut Faults) -> Result<()> {
         let _stage = meter::enter(Stage::Audit);
         for _ in 0..MAX_STEPS {
             let mut follower = mem::take(&mut self.bookkeeper.follower);

@@ -26,11 +26,7 @@ struct Indexes<'a> {
 }
 
 impl Node {
-    pub(crate) fn indexes<'a>(
-        &'a self,
-        chain: &'a Chain,
-        organisation: &'a Name,
-    ) -> impl IndexStore {
+    pub fn indexes<'a>(&'a self, chain: &'a Chain, organisation: &'a Name) -> impl IndexStore {
         Indexes { chain, contents: self.vault.view(organisation) }
     }
 }

@@ -20,12 +20,7 @@ use crate::{
 
 impl Node {
     /// Has its vault follow the chain to the head.
-    pub(crate) fn search(
-        &mut self,
-        chain: &Chain,
-        now: Timestamp,
-        faults: &mut Faults,
-    ) -> Result<()> {
+    pub fn search(&mut self, chain: &Chain, now: Timestamp, faults: &mut Faults) -> Result<()> {
         let _stage = meter::enter(Stage::Custody);
         loop {
             let node = self.local(chain, now);
@@ -39,7 +34,7 @@ impl Node {
         }
     }
 
-    pub(crate) fn update_index(&mut self, chain: &Chain) -> Result<()> {
+    pub fn update_index(&mut self, chain: &Chain) -> Result<()> {
         let _stage = meter::enter(Stage::Sandbox);
         self.vault.update_index(chain)
     }

@@ -62,28 +62,34 @@ impl<H: Host> Corrections<'_, H> {
         changes: &[Change],
         force: bool,
     ) -> Result<Vec<Withdrawal>, H::Error> {
-        let mut proposed = BTreeSet::new();
-        let mut contents = Contents::new();
+        let mut all = Contents::new();
+        let mut without_reports = Contents::new();
         for change in changes {
             let Some((revision, content)) = self.identify_change(change) else { continue };
-            proposed.insert(revision);
-
-            // A break has rules of its own: see `outdated_breaks`.
+            all.insert(revision, content);
             if !takes_step(change.matching) {
-                contents.insert(revision, content);
+                without_reports.insert(revision, content);
             }
         }
-        if contents.is_empty() {
+        if all.is_empty() {
             return Ok(Vec::new());
         }
 
-        if !force {
-            self.check_not_replaced(&contents).await?;
+        if !force && !without_reports.is_empty() {
+            self.check_not_replaced(&without_reports).await?;
         }
 
         let author = json!(self.author);
         let waiting = self.read(YOURS, |listed| listed["author"] == author).await?;
-        self.withdrawals(&waiting, &contents, &proposed)
+        let proposed = all.keys().copied().collect();
+
+        // A break is alone in its proposal, and has rules of its own: see `outdated_breaks`. But
+        // matches that wait for further signers share one.
+        let (single, shared): (Vec<_>, Vec<_>) =
+            waiting.into_iter().partition(|old| old.edit_count == 1);
+        let mut withdrawals = self.withdrawals(&single, &without_reports, &proposed)?;
+        withdrawals.extend(self.withdrawals(&shared, &all, &proposed)?);
+        Ok(withdrawals)
     }
 
     /// Returns the withdrawals that must be committed before this transaction is proposed. It

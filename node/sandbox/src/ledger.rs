@@ -6,6 +6,7 @@ use minidlt_logic::stores::{CommittedPrivate, Inclusion, LedgerStore, ReadError}
 use minidlt_protocol::{
     block::{Block, DecidedBlock, Head},
     contract::SharedReader,
+    inventory::InventoryChange,
     keyed::Moment,
     private::ID_PREFIX_BYTES,
     state::{self, RecordReader as _},
@@ -89,7 +90,17 @@ impl LedgerStore for Chain {
             return Ok(None);
         };
 
-        let mut all = CommittedPrivate::of_parsed(transaction, result.is_ok());
-        Ok(all.find(|(record, _)| record == id).map(|(_, committed)| committed))
+        // A batch has many records, so only the wanted one is copied.
+        let is_ok = result.is_ok();
+        let mut changes = InventoryChange::of_transaction(transaction, is_ok);
+        changes.retain(|change| match change {
+            InventoryChange::Store(new) | InventoryChange::Discard(new) => new.id == *id,
+            InventoryChange::Share(_) | InventoryChange::Purge(_) => false,
+        });
+
+        let by = &transaction.author.organisation;
+        Ok(CommittedPrivate::among(changes, transaction.id, by, is_ok)
+            .pop_first()
+            .map(|(_, it)| it))
     }
 }

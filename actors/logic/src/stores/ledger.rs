@@ -9,7 +9,7 @@ use minidlt_protocol::{
     keyed::Moment,
     private::PrivateRecord,
     state::ExecutionResult,
-    transaction::{Transaction, TransactionBytes, open},
+    transaction::{TransactionBytes, open},
     types::{Hash, Height, Name},
 };
 
@@ -76,28 +76,24 @@ impl CommittedPrivate {
             .map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
         let is_ok = inclusion.outcome.is_ok();
         let changes = InventoryChange::of_body(transaction, &body, is_ok);
-        Ok(Self::among(changes, transaction, &body.author.organisation, is_ok).collect())
+        Ok(Self::among(changes, transaction, &body.author.organisation, is_ok))
     }
 
-    /// The same for a transaction that is in memory.
-    pub fn of_parsed(transaction: &Transaction, is_ok: bool) -> impl Iterator<Item = (Hash, Self)> {
-        let changes = InventoryChange::of_transaction(transaction, is_ok);
-        Self::among(changes, transaction.id, &transaction.author.organisation, is_ok)
-    }
-
-    fn among(
+    /// The same for these changes of a transaction, whose author is of the organisation `by`.
+    pub fn among(
         changes: Vec<InventoryChange<'_>>,
         transaction: Hash,
         by: &Name,
         is_ok: bool,
-    ) -> impl Iterator<Item = (Hash, Self)> {
-        changes.into_iter().filter_map(move |change| match change {
+    ) -> BTreeMap<Hash, Self> {
+        let committed = |change| match change {
             InventoryChange::Store(Commitment { id, kind, record })
             | InventoryChange::Discard(Commitment { id, kind, record }) => Some((
                 id,
                 Self { transaction, by: by.clone(), is_ok, kind, record: record.into_owned() },
             )),
             InventoryChange::Share(_) | InventoryChange::Purge(_) => None,
-        })
+        };
+        changes.into_iter().filter_map(committed).collect()
     }
 }

@@ -5,7 +5,7 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
-use minidlt_protocol::types::Hash;
+use minidlt_protocol::{inventory::InventoryChange, types::Hash};
 
 use super::{CommittedPrivate, Inclusion, ReadError, Reader};
 
@@ -40,9 +40,10 @@ impl Reader {
         if let Some(block) = self.recent(inclusion.height)
             && let Some(transaction) = block.transactions.get(inclusion.position)
         {
-            return Ok(
-                CommittedPrivate::of_parsed(transaction, inclusion.outcome.is_ok()).collect()
-            );
+            let is_ok = inclusion.outcome.is_ok();
+            let changes = InventoryChange::of_transaction(transaction, is_ok);
+            let by = &transaction.author.organisation;
+            return Ok(CommittedPrivate::among(changes, id, by, is_ok));
         }
         self.transaction(&id)?
             .map_or_else(|| Ok(BTreeMap::new()), |stored| CommittedPrivate::all(id, stored))

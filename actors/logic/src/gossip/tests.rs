@@ -96,8 +96,10 @@ fn converges(seed: usize, pushes: bool) {
     for step in 1..400 {
         let is_unsettled = step < 100;
         if is_unsettled {
-            let (node, key) = (&mut nodes[below(4)], below(PARTS));
-            (node.versions[key], latest[key]) = (step, step);
+            let node = &mut nodes[below(4)];
+            let key = below(PARTS);
+            node.versions[key] = step;
+            latest[key] = step;
             node.gossip.is_due = true;
         }
 

@@ -103,9 +103,10 @@ impl Inbox<'_> {
 
     fn fits(&self, proposal: &Proposal) -> Result<bool> {
         let node = &self.node;
-        let Some(transaction) = proposal.waiting().filter(|_| proposal.holders().is_some()) else {
+        if proposal.holders().is_none() {
             return Ok(true);
-        };
+        }
+        let Some(transaction) = proposal.waiting() else { return Ok(true) };
         let Some(contents) = node.vault.get_all(&node.contents_of(transaction))? else {
             return Ok(true);
         };

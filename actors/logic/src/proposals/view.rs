@@ -78,7 +78,7 @@ impl Viewer<'_> {
 
     pub fn show(&self, id: &Hash, may_have_ended: bool) -> Result<WholeProposal<ShownOperation>> {
         let proposal = self.current(&*self.find(id)?)?;
-        if let Some(Ending { reason, .. }) = proposal.ending().filter(|_| !may_have_ended) {
+        if !may_have_ended && let Some(Ending { reason, .. }) = proposal.ending() {
             return Err(ViewError::NotFound(format!("proposal {id} waits no more: {reason}")));
         }
         self.whole(&proposal)
@@ -206,8 +206,10 @@ impl Viewer<'_> {
     fn missing_link(&self, transaction: &Transaction) -> Option<String> {
         let Inbox { node, me, .. } = &self.inbox;
         let registry = &node.registry;
-        let is_served = node.tenants().contains(&transaction.author.organisation);
-        let holders = transaction.holders().filter(|_| is_served)?;
+        let holders = transaction.holders()?;
+        if !node.tenants().contains(&transaction.author.organisation) {
+            return None;
+        }
 
         let reached = registry.nodes.keys().filter(|peer| peer == me || (self.is_connected)(peer));
         let reached: Vec<_> = reached.map(|peer| &peer.organisation).collect();

@@ -238,12 +238,17 @@ impl<'de> Part<'de> {
 
     /// Visits the number or boolean that a parameter's text stands for.
     fn visit_written<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ValueError> {
-        let written = self.value.as_str().filter(|_| self.is_text);
-        match written.map(|text| (text.parse(), text.parse())) {
-            Some((Ok(number), _)) => visitor.visit_u64(number),
-            Some((_, Ok(truth))) => visitor.visit_bool(truth),
-            _ => self.visit(visitor),
+        if self.is_text
+            && let Some(text) = self.value.as_str()
+        {
+            if let Ok(number) = text.parse() {
+                return visitor.visit_u64(number);
+            }
+            if let Ok(truth) = text.parse() {
+                return visitor.visit_bool(truth);
+            }
         }
+        self.visit(visitor)
     }
 }
 

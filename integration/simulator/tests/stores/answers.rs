@@ -74,7 +74,8 @@ impl Comparison<'_> {
     }
 
     pub fn compare_inventory(&self) -> Result {
-        let (real, twin) = (self.real.vault(), &self.twin.vault);
+        let real = self.real.vault();
+        let twin = &self.twin.vault;
 
         let mut held = twin.stored();
         held.retain(|id| twin.is_held(id));
@@ -95,10 +96,12 @@ impl Comparison<'_> {
     }
 
     fn compare_content(&self, id: &ContentId, random: &mut Rng) -> Result {
-        let (real, twin) = (self.real.vault(), &self.twin.vault);
+        let real = self.real.vault();
+        let twin = &self.twin.vault;
         let record = id.record;
 
-        let (real_content, twin_content) = (real.get(id)?, twin.content(id));
+        let real_content = real.get(id)?;
+        let twin_content = twin.content(id);
         same(&format!("{record} is stored"), real_content.is_some(), twin_content.is_some())?;
         if real_content.as_ref() != twin_content.as_deref() {
             return Err(format!("{record} has another content").into());
@@ -234,7 +237,8 @@ fn read_balances(
 }
 
 fn same_ids(subject: &str, real: Vec<ContentId>, twin: Vec<ContentId>) -> Result {
-    let (real, twin) = (BTreeSet::from_iter(real), BTreeSet::from_iter(twin));
+    let real = BTreeSet::from_iter(real);
+    let twin = BTreeSet::from_iter(twin);
     same(&format!("{subject} by only one"), &real - &twin, &twin - &real)
 }
 

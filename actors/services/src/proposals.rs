@@ -80,10 +80,6 @@ impl Inbox {
         self.decide(|inbox| inbox.withdraw(id))
     }
 
-    pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Option<ProposalCopy> {
-        self.local().copy_for(id, organisation).unwrap_or_else(|error| fatal::stop(error))
-    }
-
     /// The contents of a transaction that this node keeps.
     pub fn contents_of(&self, transaction: &Transaction) -> Vec<ContentId> {
         transaction.contents_for(self.members.registry().tenants(&self.me.organisation))

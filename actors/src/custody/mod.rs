@@ -34,8 +34,11 @@ use actix::{
     Actor, ActorFutureExt, AsyncContext, Context, Handler, Recipient, ResponseActFuture,
     ResponseFuture, WrapFuture,
 };
-pub use minidlt_logic::custody::Fetched;
-use minidlt_logic::custody::{Contents, Search, find_for, keep_fetched};
+pub use minidlt_logic::custody::Tally;
+use minidlt_logic::{
+    custody::{Contents, Search, find_for, keep_fetched},
+    stores::VaultStore as _,
+};
 use minidlt_protocol::{
     limits::MAX_PROPOSED,
     message::{Content, PrivateMessage, Recipient as To},
@@ -340,7 +343,7 @@ impl Handler<KeepContents> for Custody {
             .worker
             .blocking(move |worker| keep_fetched(&worker.node(), contents))
             .into_actor(self);
-        Box::pin(kept.map(move |Fetched { forged, .. }, actor, _| {
+        Box::pin(kept.map(move |Tally { forged, .. }, actor, _| {
             if forged > 0 {
                 count(&actor.metrics.messages_refused, PRIVATE_CONTENT);
                 if let Some(more) = actor.refusals.allow() {

@@ -3,6 +3,7 @@
 
 use std::{pin::pin, rc::Rc, time::Duration};
 
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::types::{Height, Identity};
 use minidlt_services::{
     messages::sync::Progress,

@@ -2,8 +2,9 @@
 
 use minidlt_logic::{
     LocalNode,
-    custody::{Contents, Fetched, Search, keep_archived},
+    custody::{Contents, Search, Tally, keep_archived},
     stores::StoreError,
+    stores::VaultStore as _,
 };
 use minidlt_protocol::{
     private::ContentId,
@@ -46,7 +47,7 @@ impl Refill {
         Ok(self.0.vault.scrub(progress)?.damaged)
     }
 
-    pub fn keep(&self, contents: Contents) -> Result<Fetched, StoreError> {
+    pub fn keep(&self, contents: Contents) -> Result<Tally, StoreError> {
         keep_archived(&LocalNode { now: clock::now(), ..self.0.node() }, contents)
     }
 

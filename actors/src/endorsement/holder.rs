@@ -7,6 +7,7 @@ use actix::Recipient;
 use minidlt_logic::{
     LocalNode,
     intake::{Arrival, Checked, Intake, check_attached},
+    stores::VaultStore as _,
     stores::{LedgerStore, StoreError},
 };
 use minidlt_protocol::{

@@ -4,7 +4,7 @@
 use std::mem;
 
 use actix::{Handler, MessageResult};
-use minidlt_logic::admission::{Dropped, Removed};
+use minidlt_logic::admission::{Eviction, Removals};
 use minidlt_protocol::{block::SharedTransaction, mempool::BlockBudget};
 use minidlt_services::{
     messages::{
@@ -62,7 +62,7 @@ impl Handler<HeightEnded> for Mempool {
         let now = self.links.members.ledger_clock().now;
         let before = mem::replace(&mut self.registry, registry);
         let state = self.links.reader.state();
-        let Removed { expired, dropped } = self
+        let Removals { expired, dropped } = self
             .with_pool(Source::Peer, now, &*state, |pool| pool.follow_block(&block, &before))
             .unwrap_or_else(|error| fatal::stop(error));
 
@@ -74,7 +74,7 @@ impl Handler<HeightEnded> for Mempool {
         let proposer = block.header.proposer.clone();
         let height = Height { created: head.created, proposer, now, stalls, fetched };
         self.note_expired(height, &expired);
-        for Dropped { transaction, refusal, is_rejected } in dropped {
+        for Eviction { transaction, refusal, is_rejected } in dropped {
             count(&self.metrics.submissions_refused, &format!("waiting-{}", refusal.kind()));
             if is_rejected {
                 self.rejections.add(transaction.id, refusal);

@@ -15,7 +15,7 @@ use std::{
 use actix::{ActorFutureExt, AsyncContext, Context, Handler, WrapFuture};
 use minidlt_logic::intake::check_attached;
 use minidlt_protocol::{
-    limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
+    limits::MAX_PROPOSED,
     message::Content,
     private::{ContentId, PrivateRefused},
     proposals::{
@@ -224,16 +224,8 @@ impl Proposals {
 
         let organisation = peer.organisation.clone();
         let found = blocking(&self.links.inbox, move |inbox| {
-            let mut bytes = 0;
-            let fits = |copy: &ProposalCopy| {
-                let is_first = bytes == 0;
-                bytes += copy.size();
-                is_first || bytes <= MAX_PROPOSED_BYTES
-            };
-            ids.iter()
-                .filter_map(|id| inbox.copy_for(id, &organisation))
-                .take_while(fits)
-                .collect::<Vec<_>>()
+            let copies = inbox.local().copies_for(&Vec::from_iter(ids), &organisation);
+            copies.unwrap_or_else(|error| fatal::stop(error))
         });
 
         // Answer even if no proposal was found, because the peer is waiting.

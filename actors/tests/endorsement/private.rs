@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use minidlt_actors::vault::New;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     endorsement::{EndorsementContent, Verdict},
     private::{

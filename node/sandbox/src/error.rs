@@ -3,7 +3,7 @@
 use minidlt_logic::{
     admission::CheckError,
     books::BookError,
-    proposals::{InboxError, ViewError, kind_of},
+    proposals::InboxError,
     reads,
     stores::{ReadError, StoreError, VaultError},
 };
@@ -66,17 +66,8 @@ impl From<InboxError> for Error {
     fn from(error: InboxError) -> Self {
         match error {
             InboxError::NotKept(NotKept::Refused(refusal)) => refusal.into(),
-            InboxError::NotKept(reason) => Self::refusal(kind_of(&reason).name(), reason),
+            InboxError::NotKept(reason) => reads::Error::from(reason).into(),
             InboxError::Store(error) => error.into(),
-        }
-    }
-}
-
-impl From<ViewError> for Error {
-    fn from(error: ViewError) -> Self {
-        match error {
-            ViewError::NotFound(detail) => Self::refusal("not-found", detail),
-            failure => Self::fault(failure),
         }
     }
 }

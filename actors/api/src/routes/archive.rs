@@ -15,7 +15,10 @@
 
 use actix_web::{HttpResponse, web};
 use minidlt_config::Recipient;
-use minidlt_logic::custody::Hosts;
+use minidlt_logic::{
+    custody::Hosts,
+    stores::{VaultNotes as _, VaultStore as _},
+};
 use minidlt_protocol::{
     codec, merkle,
     message::{self, Content, LoginMessage},
@@ -265,9 +268,8 @@ impl Export {
             Visibility::Nothing => {}
         }
 
-        // A hosted member may also have got the record later, by a share. `claimed_by` covers the
-        // shares that no node of the author's organisation has signed.
-        let by_shares = [api.vault.shared_with(id)?, api.vault.claimed_by(id)?].concat();
+        // A hosted member may also have got the record later, by a share.
+        let by_shares = api.vault.by_shares(id)?;
         for organisation in
             record.recipients().chain(&by_shares).filter(|organisation| is_hosted(organisation))
         {

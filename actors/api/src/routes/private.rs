@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::{HttpResponse, web};
-use minidlt_logic::intake::batch_hint;
+use minidlt_logic::{intake::batch_hint, stores::VaultStore as _};
 use minidlt_protocol::{
     codec,
     private::{ContentId, PrivateContent, PrivateRecord},

@@ -9,6 +9,7 @@ use minidlt_logic::reads::{
 };
 use minidlt_protocol::{
     contract::SharedReader,
+    inventory::Gap,
     keyed::{Moment, RecordId},
     private_keyed::Contents,
     types::{Hash, Height, Identity, Name},
@@ -73,6 +74,14 @@ impl IndexStore for Indexes<'_> {
 
     fn take_missed(&self) -> Option<Hash> {
         self.contents.get()?.take_missed()
+    }
+
+    fn gaps(&self, _: &Name) -> Vec<Gap> {
+        self.contents.get().map(IndexedContents::all_gaps).unwrap_or_default()
+    }
+
+    fn lacks_held(&self, record_type: &Name) -> Result<bool> {
+        Ok(self.contents.get().map_or(Ok(false), |contents| contents.lacks_held(record_type))?)
     }
 
     fn records(

@@ -23,7 +23,7 @@ use minidlt_wire::{
 use super::{
     contents::add_names,
     query::PagedQuery,
-    records::history::{made_by, made_by_edits},
+    records::revisions::{made_by, made_by_edits},
     shares::may_have_share,
     whole::{self, Reading},
 };

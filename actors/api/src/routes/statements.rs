@@ -10,6 +10,7 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::stream;
+use minidlt_logic::reads::record::Target;
 use minidlt_logic::stores::BookStore as _;
 use minidlt_parse::names;
 use minidlt_protocol::{
@@ -38,7 +39,7 @@ use minidlt_wire::{
 use super::{
     books::require_asset,
     private_books::{BookAccess, caught_up, read},
-    records::Target,
+    reader::with_reader,
     wait,
 };
 use crate::{
@@ -84,7 +85,9 @@ pub async fn of_record(
     Query(RecordStatementQuery { holders, disclose, private }): Query<RecordStatementQuery>,
 ) -> Result<HttpResponse, Problem> {
     let caller = &caller.identity;
-    let target = Target::new(&state, caller, path, holders.as_deref(), private)?;
+    let target = with_reader(&state, caller, |reader| {
+        Target::parse(reader, path.into_inner(), holders.as_deref(), private)
+    })?;
     let view = View::new(&state, caller, false)?;
 
     let record_type = target.record_type.clone();
@@ -103,7 +106,7 @@ pub async fn of_record(
 
     let who = caller.clone();
     respond(view, caller, &record_type, move |view| {
-        let (record, key) = target.for_statement(&view.node)?;
+        let (record, key) = with_reader(&view.node, &who, |reader| target.for_statement(reader))?;
         let mut shown = Vec::new();
         if matches!(record, RecordName::Private { .. }) {
             view.access = Some(view.node.private.access(&who)?);

@@ -23,7 +23,7 @@ use minidlt_wire::{
 };
 
 use super::{
-    records::history::{made_by, superseded},
+    records::revisions::{made_by, superseded},
     wait::transaction_of,
 };
 use crate::{

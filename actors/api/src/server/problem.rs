@@ -13,6 +13,7 @@ use minidlt_protocol::{
     endorsement::{explain_refusal, named_answers},
     private::PrivateRefused,
     private_keyed::HoldingsError,
+    proposals::NotKept,
     state::StateError,
     transaction::Refusal,
     types::{Hash, Height, Identity},
@@ -282,6 +283,12 @@ impl From<ServiceError> for Problem {
                 Self::not_ready(error.to_string())
             }
         }
+    }
+}
+
+impl From<NotKept> for Problem {
+    fn from(reason: NotKept) -> Self {
+        reads::Error::from(reason).into()
     }
 }
 

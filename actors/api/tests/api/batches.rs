@@ -1,6 +1,7 @@
 //! Batches of a private type, with a real ledger behind the API.
 
 use awc::http::Method;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     codec,
     genesis::TypeDefinition,

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Instant};
 
 use awc::http::Method;
 use minidlt_api::limits::COMMITTED_WAIT;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     codec,
     private::{Attachment, ContentId, CustodyChange, PrivateContent, PrivateRecord, Share},

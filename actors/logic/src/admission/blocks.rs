@@ -13,13 +13,13 @@ use super::{CheckError, Pool};
 use crate::stores::ReadError;
 
 /// The transactions whose authors may ask why they were not committed.
-pub struct Removed {
+pub struct Removals {
     pub expired: Vec<SharedTransaction>,
-    pub dropped: Vec<Dropped>,
+    pub dropped: Vec<Eviction>,
 }
 
 /// A waiting transaction that no block may contain any more.
-pub struct Dropped {
+pub struct Eviction {
     pub transaction: SharedTransaction,
     pub refusal: Refusal,
     /// If not, the same bytes may be admitted again.
@@ -33,7 +33,7 @@ impl Pool<'_> {
         &mut self,
         block: &DecidedBlock,
         before: &Registry,
-    ) -> Result<Removed, ReadError> {
+    ) -> Result<Removals, ReadError> {
         for transaction in &block.transactions {
             self.waiting.commit(transaction);
         }
@@ -50,11 +50,11 @@ impl Pool<'_> {
                 dropped.extend(self.follow_withdrawal(&withdrawal.proposal)?);
             }
         }
-        Ok(Removed { expired, dropped })
+        Ok(Removals { expired, dropped })
     }
 
     /// Drops the transactions that could no longer be submitted.
-    fn follow_registry(&mut self, before: &Registry) -> Vec<Dropped> {
+    fn follow_registry(&mut self, before: &Registry) -> Vec<Eviction> {
         if ptr::eq(before, self.registry) {
             return Vec::new();
         }
@@ -66,13 +66,13 @@ impl Pool<'_> {
             // An author can do nothing about a node's key. The same bytes, sent again, get another
             // endorsement.
             let is_rejected = !has_stale_node_endorsement(&transaction, &refusal, self.registry);
-            dropped.push(Dropped { transaction, refusal, is_rejected });
+            dropped.push(Eviction { transaction, refusal, is_rejected });
         }
         dropped
     }
 
     /// Drops a transaction with a withdrawn signature, unless it can go on without that.
-    fn follow_withdrawal(&mut self, id: &Hash) -> Result<Option<Dropped>, ReadError> {
+    fn follow_withdrawal(&mut self, id: &Hash) -> Result<Option<Eviction>, ReadError> {
         let Some(mut transaction) = self.waiting.get(id).cloned() else { return Ok(None) };
         if transaction.withdrawn(self.state, self.registry)?.is_none() {
             return Ok(None);
@@ -86,7 +86,7 @@ impl Pool<'_> {
         };
         Ok(refusal.map(|refusal| {
             let is_rejected = matches!(refusal, Refusal::Withdrawal(_));
-            Dropped { transaction, refusal, is_rejected }
+            Eviction { transaction, refusal, is_rejected }
         }))
     }
 }

@@ -13,7 +13,7 @@ mod pool;
 use minidlt_protocol::{state::StateError, transaction::Refusal};
 
 pub use self::{
-    blocks::{Dropped, Removed},
+    blocks::{Eviction, Removals},
     checks::{Budget, Checks, Source},
     endorsements::{countersign, recheck, refusal_answer},
     pool::{Admission, Charge, Pool, recognise_resubmission},

@@ -5,14 +5,14 @@ use minidlt_protocol::private::ContentId;
 
 use super::{
     block_events::BlockEvents,
-    exchange::{Contents, Fetched, keep_fetched},
+    exchange::{Contents, Tally, keep_fetched},
 };
 use crate::{LocalNode, stores::StoreError};
 
 /// Keeps the contents that are lacking, and those that the node had for members that have moved
 /// away. An expired one stays lacking, because the clock may be wrong. The running node decides
 /// that.
-pub fn keep_archived(node: &LocalNode<'_>, mut contents: Contents) -> Result<Fetched, StoreError> {
+pub fn keep_archived(node: &LocalNode<'_>, mut contents: Contents) -> Result<Tally, StoreError> {
     let head = node.ledger.head();
     let reader = BlockEvents::new(node, head.created);
     let mut events = Vec::new();
@@ -32,5 +32,5 @@ pub fn keep_archived(node: &LocalNode<'_>, mut contents: Contents) -> Result<Fet
     }
 
     contents.retain(|(record, _)| !expired.contains(record));
-    Ok(Fetched { expired: expired.len(), ..keep_fetched(node, contents)? })
+    Ok(Tally { expired: expired.len(), ..keep_fetched(node, contents)? })
 }

@@ -7,7 +7,6 @@ use minidlt_protocol::{
     keyed::Moment,
     private::{ContentId, PrivateEdit, PrivateRecord, Purge, Share},
     private_keyed::{Scope, TagTable},
-    transaction::open,
     types::{Hash, Height, Name, Timestamp},
 };
 
@@ -15,7 +14,7 @@ use super::hosts::{Hosts, former_host};
 use crate::{
     LocalNode,
     inventory::{InventoryUpdate, visit_updates},
-    stores::{Event, ReadError, StoreError},
+    stores::{Event, ReadError, StoreError, open_stored},
 };
 
 /// The registry, the state and the time are those of the last block, also while earlier ones are
@@ -210,8 +209,7 @@ impl<'a> BlockEvents<'a> {
         by: impl Fn(&Name) -> Result<Vec<Name>, ReadError>,
     ) -> Result<bool, StoreError> {
         let Some(committed) = self.node.state.committed(id)? else { return Ok(false) };
-        let (signed, body) = open(committed.transaction.as_slice())
-            .map_err(|error| ReadError(format!("transaction {id}: {error}")))?;
+        let (signed, body) = open_stored(id, &committed.transaction)?;
         let mut endorsers = signed.endorsements.iter().map(|endorsement| &endorsement.endorser);
         let organisations = by(&body.author.organisation)?;
         Ok(endorsers.any(|node| {

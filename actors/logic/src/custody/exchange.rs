@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use minidlt_protocol::{
     limits::MAX_PROPOSED_BYTES,
     private::{ContentId, PrivateContent, PrivateRecord, check_root},
-    transaction::open,
     types::{Hash, Identity, Name},
 };
 
@@ -17,7 +16,7 @@ use crate::{
     LocalNode,
     stores::{
         CommittedPrivate, FetchedContent, LedgerStore, ReadError, StoreError, VaultError,
-        VaultNotes,
+        VaultNotes, open_stored,
     },
 };
 
@@ -47,8 +46,7 @@ impl CommittedRecord {
         }
 
         let Some((_, bytes)) = ledger.transaction(record)? else { return Ok(None) };
-        let (signed, body) = open(bytes.as_slice())
-            .map_err(|error| ReadError(format!("transaction {record}: {error}")))?;
+        let (signed, body) = open_stored(record, &bytes)?;
         let Some(Ok(root)) = body.documents(|| *record).map(|content| content.root()) else {
             return Ok(None);
         };
@@ -142,9 +140,9 @@ pub fn find_for(
     Ok(found)
 }
 
-/// What became of some contents.
+/// Counts what became of some contents.
 #[derive(Debug, Default)]
-pub struct Fetched {
+pub struct Tally {
     pub kept: usize,
     /// They do not have their root on the ledger.
     pub forged: usize,
@@ -153,7 +151,7 @@ pub struct Fetched {
 }
 
 /// Keeps the contents that are lacking and have their root on the ledger.
-pub fn keep_fetched(node: &LocalNode<'_>, contents: Contents) -> Result<Fetched, StoreError> {
+pub fn keep_fetched(node: &LocalNode<'_>, contents: Contents) -> Result<Tally, StoreError> {
     let mut genuine = Vec::new();
     let mut forged = 0;
     for (id, content) in contents {
@@ -164,5 +162,5 @@ pub fn keep_fetched(node: &LocalNode<'_>, contents: Contents) -> Result<Fetched,
             _ => forged += 1,
         }
     }
-    Ok(Fetched { kept: node.vault.keep_fetched(&genuine)?, forged, expired: 0 })
+    Ok(Tally { kept: node.vault.keep_fetched(&genuine)?, forged, expired: 0 })
 }

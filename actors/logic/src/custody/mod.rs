@@ -17,7 +17,7 @@ pub mod undecided;
 
 pub use self::{
     archive::keep_archived,
-    exchange::{CommittedRecord, Contents, Fetched, find_for, keep_fetched, needs},
+    exchange::{CommittedRecord, Contents, Tally, find_for, keep_fetched, needs},
     gaps::wholly_missing,
     hosts::Hosts,
     search::Search,

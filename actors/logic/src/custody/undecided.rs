@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minidlt_protocol::{
     block::SharedTransaction,
     limits::{MAX_PROPOSED, MAX_PROPOSED_BYTES},
+    mempool::Mempool,
     private::{PrivateContents, check_root},
     registry::Registry,
     types::{Hash, Identity, Name},
@@ -22,6 +23,24 @@ pub type Waiting = BTreeMap<Hash, SharedTransaction>;
 
 /// Contents with the ids of their transactions.
 pub type Contents = Vec<(Hash, PrivateContents)>;
+
+/// The undecided transactions that the nodes of `holder` keep, at most `limit`. Those that it is to
+/// decide come first, so that what waits for an absent keeper does not hide them.
+pub fn list(
+    mempool: &Mempool,
+    holder: &Name,
+    registry: &Registry,
+    limit: usize,
+) -> Vec<SharedTransaction> {
+    let tenants = registry.tenants(holder);
+    let held =
+        mempool.undecided().filter(|one| tenants.contains_any(one.holders().unwrap_or_default()));
+    let (own, others): (Vec<_>, Vec<_>) =
+        held.partition(|one| one.keeper(registry) == Some(holder));
+
+    let own = fair_share(own, limit, |transaction| &transaction.author.organisation);
+    own.into_iter().chain(others).take(limit).cloned().collect()
+}
 
 /// Chooses the node that is asked for each transaction. Each `round` asks the next one.
 pub fn requests(
@@ -83,4 +102,34 @@ pub fn keep(node: &LocalNode<'_>, waiting: &Waiting, received: Contents) -> Resu
 
     new.retain(|one| check_root(&one.id.root, &one.content).is_ok());
     node.vault.keep(&new).map(drop)
+}
+
+/// At most `limit` items, in their order. Those left out are the last of the authors with the most,
+/// so that one member's transactions that cannot be decided do not hide the others'.
+fn fair_share<T, A: Ord>(items: Vec<T>, limit: usize, author: impl Fn(&T) -> A) -> Vec<T> {
+    if items.len() <= limit {
+        return items;
+    }
+    let mut counts = BTreeMap::<A, usize>::new();
+    let mut ranked = Vec::new();
+    for (position, item) in items.into_iter().enumerate() {
+        let rank = counts.entry(author(&item)).or_default();
+        *rank += 1;
+        ranked.push((*rank, position, item));
+    }
+    ranked.sort_by_key(|(rank, ..)| *rank);
+    ranked.truncate(limit);
+    ranked.sort_by_key(|(_, position, _)| *position);
+    ranked.into_iter().map(|(.., item)| item).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::fair_share;
+
+    #[test]
+    fn backlog_of_one_author_does_not_hide_the_others() {
+        let waiting = vec!["a1", "a2", "a3", "a4", "b1", "a5", "c1"];
+        assert_eq!(fair_share(waiting, 4, |name| name.chars().next()), ["a1", "a2", "b1", "c1"]);
+    }
 }

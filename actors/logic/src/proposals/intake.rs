@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use minidlt_protocol::{
     block::SharedTransaction,
+    limits::MAX_PROPOSED_BYTES,
     private::{PrivateContents, PrivateRefused},
     proposals::{Ending, NotKept, NoteRefused, Outcome, Proposal, ProposalCopy, SignedNote},
     transaction::{Endorsement, Refusal, SignedTransaction, Transaction, open},
@@ -276,8 +277,23 @@ impl Inbox<'_> {
         self.discard_content(&withdrawn, self.node.now)
     }
 
-    /// Returns a copy of a proposal with only the parts that a node of `organisation` may have.
-    pub fn copy_for(&self, id: &Hash, organisation: &Name) -> Result<Option<ProposalCopy>> {
+    /// Returns the copies that a node of `organisation` may have, as many as fit into a message.
+    pub fn copies_for(&self, ids: &[Hash], organisation: &Name) -> Result<Vec<ProposalCopy>> {
+        let mut copies = Vec::new();
+        let mut bytes = 0;
+        for id in ids {
+            let Some(copy) = self.copy_for(id, organisation)? else { continue };
+            bytes += copy.size();
+            if bytes > MAX_PROPOSED_BYTES && !copies.is_empty() {
+                break;
+            }
+            copies.push(copy);
+        }
+        Ok(copies)
+    }
+
+    /// Returns a copy with only the parts that are for `organisation`.
+    fn copy_for(&self, id: &Hash, organisation: &Name) -> Result<Option<ProposalCopy>> {
         let tenants = self.node.registry.tenants(organisation);
         let is_given = |one: &Arc<Proposal>| {
             one.is_told_to(tenants) && one.digest_for(tenants).endorsers.is_some()

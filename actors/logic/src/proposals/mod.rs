@@ -19,8 +19,8 @@ pub use self::{
     inbox::{Inbox, InboxError},
     intake::Proposer,
     news::{Follower, News},
-    refusal::{kind_of, refusal},
+    refusal::refusal,
     review::Depth,
     store::ProposalStore,
-    view::{ShownOperation, ViewError, Viewer},
+    view::{ShownOperation, Viewer},
 };

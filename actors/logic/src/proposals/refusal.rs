@@ -12,6 +12,8 @@ use minidlt_protocol::{
 };
 use minidlt_wire::ProblemKind;
 
+use crate::reads::Error;
+
 /// Why a transaction would be refused if it were submitted now.
 pub fn refusal(
     transaction: &Transaction,
@@ -22,7 +24,7 @@ pub fn refusal(
     let conflict = transaction.conflict(&**state, registry, now)?;
     let withdrawn = transaction.withdrawn(&**state, registry)?;
 
-    // What endorsements cannot mend comes first, so that nobody is asked for them in vain.
+    // What endorsements cannot cure comes first, so that nobody is asked for them in vain.
     let possible = arrival::precheck(transaction, registry, None, now)
         .and_then(|()| withdrawn.map_or(Ok(()), Err))
         .and_then(|()| transaction.check_has_gateway(registry))
@@ -33,17 +35,21 @@ pub fn refusal(
     Ok(possible.err())
 }
 
-pub fn kind_of(reason: &NotKept) -> ProblemKind {
-    match reason {
-        NotKept::Refused(refusal) => ProblemKind::of(refusal),
-        NotKept::Note(_) => ProblemKind::BadNote,
-        NotKept::Unknown(_) => ProblemKind::NotFound,
-        NotKept::NoContent => ProblemKind::BadRequest,
-        NotKept::Complete => ProblemKind::Busy,
-        NotKept::Full(_) => ProblemKind::TooManyRequests,
-        NotKept::Unwritten(_) => ProblemKind::NotReady,
-        NotKept::Ended(_) | NotKept::Disclosure(_) | NotKept::NoReader(_) | NotKept::NotNeeded => {
-            ProblemKind::Forbidden
-        }
+impl From<NotKept> for Error {
+    fn from(reason: NotKept) -> Self {
+        let kind = match &reason {
+            NotKept::Refused(refusal) => return Self::refused(refusal),
+            NotKept::Note(_) => ProblemKind::BadNote,
+            NotKept::Unknown(_) => ProblemKind::NotFound,
+            NotKept::NoContent => ProblemKind::BadRequest,
+            NotKept::Complete => ProblemKind::Busy,
+            NotKept::Full(_) => ProblemKind::TooManyRequests,
+            NotKept::Unwritten(_) => ProblemKind::NotReady,
+            NotKept::Ended(_)
+            | NotKept::Disclosure(_)
+            | NotKept::NoReader(_)
+            | NotKept::NotNeeded => ProblemKind::Forbidden,
+        };
+        Self::new(kind, reason.to_string())
     }
 }

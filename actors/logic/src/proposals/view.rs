@@ -8,8 +8,7 @@ use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
     proposals::{Ending, NotKept, NoteKind, Outcome, Proposal, SignedNote},
     registry::MemberStatus,
-    state::StateError,
-    transaction::{Operation, Readable, Refusal, Transaction, open},
+    transaction::{Operation, Readable, Transaction},
     types::{Hash, Identity},
 };
 use minidlt_wire::{Folder, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
@@ -18,7 +17,8 @@ use serde::{Serialize, Serializer};
 use super::{inbox::Inbox, refusal::refusal};
 use crate::{
     LocalNode,
-    stores::{ReadError, VaultError},
+    reads::{Error, Result},
+    stores::open_stored,
 };
 
 /// A list leaves out larger operations and contents, such as a thousand records.
@@ -36,29 +36,11 @@ pub struct Viewer<'a> {
     pub log_read: &'a dyn Fn(&Hash),
 }
 
-#[derive(Debug, thiserror::Error)]
-pub enum ViewError {
-    #[error("{0}")]
-    NotFound(String),
-    /// A stored transaction cannot be decoded.
-    #[error(transparent)]
-    Damaged(Refusal),
-    #[error(transparent)]
-    Ledger(#[from] ReadError),
-    #[error(transparent)]
-    Vault(#[from] VaultError),
-    /// The withdrawals cannot be read. Signers rely on them, so the node must stop.
-    #[error(transparent)]
-    Withdrawals(StateError),
-}
-
-type Result<T> = std::result::Result<T, ViewError>;
-
 /// It is written as [`Readable`] is.
 pub struct ShownOperation(Operation);
 
 impl Serialize for ShownOperation {
-    fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         Readable(&self.0).serialize(serializer)
     }
 }
@@ -73,13 +55,16 @@ impl Viewer<'_> {
 
     pub fn find(&self, id: &Hash) -> Result<Arc<Proposal>> {
         let found = self.inbox.store.get(id).filter(|proposal| self.sees(proposal));
-        found.ok_or_else(|| ViewError::NotFound(NotKept::Unknown(*id).to_string()))
+        found.ok_or_else(|| NotKept::Unknown(*id).into())
     }
 
     pub fn show(&self, id: &Hash, may_have_ended: bool) -> Result<WholeProposal<ShownOperation>> {
         let proposal = self.current(&*self.find(id)?)?;
         if !may_have_ended && let Some(Ending { reason, .. }) = proposal.ending() {
-            return Err(ViewError::NotFound(format!("proposal {id} waits no more: {reason}")));
+            return Err(Error::new(
+                ProblemKind::NotFound,
+                format!("proposal {id} waits no more: {reason}"),
+            ));
         }
         self.whole(&proposal)
     }
@@ -98,7 +83,7 @@ impl Viewer<'_> {
         let transaction = proposal.transaction();
         let mut operation = None;
         if transaction.size() <= LISTED_BYTES {
-            let (_, body) = open(transaction.bytes.as_slice()).map_err(ViewError::Damaged)?;
+            let (_, body) = open_stored(&transaction.id, &transaction.bytes)?;
             operation = Some(body.operation);
         }
 
@@ -108,8 +93,7 @@ impl Viewer<'_> {
     }
 
     pub fn whole(&self, proposal: &Proposal) -> Result<WholeProposal<ShownOperation>> {
-        let opened = open(proposal.transaction().bytes.as_slice());
-        let (signed, body) = opened.map_err(ViewError::Damaged)?;
+        let (signed, body) = open_stored(&proposal.id(), &proposal.transaction().bytes)?;
         let draft = Draft { signed, body, id: proposal.id(), content: None, batch: vec![] };
 
         Ok(WholeProposal {
@@ -155,10 +139,7 @@ impl Viewer<'_> {
         let LocalNode { ledger, now, .. } = self.inbox.node;
         let changed = match ledger.locate(&proposal.id())? {
             Some(located) => proposal.committed(located.height, &located.outcome, now),
-            None => {
-                let changed = self.inbox.after_withdrawals(proposal);
-                changed.map_err(ViewError::Withdrawals)?.or_else(|| proposal.expired(now))
-            }
+            None => self.inbox.after_withdrawals(proposal)?.or_else(|| proposal.expired(now)),
         };
         Ok(changed.unwrap_or_else(|| proposal.clone()))
     }
@@ -240,8 +221,7 @@ impl Viewer<'_> {
             return Ok(Some(Objection { kind, detail, errors: Vec::new() }));
         }
 
-        let refusal = refusal(transaction, state, registry, *now).map_err(ReadError::from)?;
-        let Some(refusal) = refusal else { return Ok(None) };
+        let Some(refusal) = refusal(transaction, state, registry, *now)? else { return Ok(None) };
 
         // A complete one is ordered despite a shortfall, and funds may come first. So only the
         // ledger tells its end.
@@ -282,7 +262,6 @@ impl Viewer<'_> {
     /// Whether the ledger has withdrawn `id`, a proposal by the author of `shown`. A signer relies
     /// on that, so the author's note is not enough.
     fn is_void(&self, id: &Hash, shown: &Proposal) -> Result<bool> {
-        let lacks_withdrawal = self.inbox.lacks_withdrawal(id, &shown.transaction().author);
-        Ok(!lacks_withdrawal.map_err(ViewError::Withdrawals)?)
+        Ok(!self.inbox.lacks_withdrawal(id, &shown.transaction().author)?)
     }
 }

@@ -6,7 +6,7 @@
 
 use minidlt_protocol::{
     detail::ErrorDetail,
-    private::{ContentId, PrivateRecord, PrivateRefused},
+    private::{PrivateRecord, PrivateRefused},
     types::{Hash, Height, Name},
 };
 use minidlt_wire::{Completeness, Gap, MissingRecords};
@@ -115,11 +115,7 @@ pub(super) fn explain(reader: &Reader<'_>, id: &Hash) -> Result<Option<ErrorDeta
             "this node lacks the secret {id} of {holders}; try again when one of their nodes has \
              provided it. If all have lost it, their new records need a type with another name"
         )
-    } else if reader
-        .index
-        .contents()
-        .is_written_off(&ContentId { record: *id, root: record.root })?
-    {
+    } else if reader.node.vault.is_written_off(id, reader.organisation())? {
         format!(
             "it needs the private record {id} of {holders}, which is written off; a new record \
              needs another key"

@@ -24,6 +24,13 @@ pub trait IndexStore {
     /// not ready.
     fn take_missed(&self) -> Option<Hash>;
 
+    /// The missing revisions of a type that was read.
+    fn gaps(&self, record_type: &Name) -> Vec<Gap>;
+
+    /// Whether the organisation holds one of those, and has not written it off. What it only reads,
+    /// others can withhold.
+    fn lacks_held(&self, record_type: &Name) -> Result<bool>;
+
     /// The first records of a view that match a query, from `begin` on and in key order. Records
     /// with the same name stay on one page. There are misses only if the view has private records.
     fn records(

@@ -114,7 +114,7 @@ pub fn no_type(name: &Name) -> Error {
     Error::new(NotFound, format!("there is no record type '{name}'"))
 }
 
-pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Error {
+pub(super) fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Error {
     let names = ids.iter().map(RecordId::name).collect::<Vec<_>>().join(", ");
     let detail =
         format!("several organisations have a {record_type} {name}; ask for one of {names}");
@@ -122,7 +122,7 @@ pub fn ambiguous(record_type: &Name, name: &str, ids: &[RecordId]) -> Error {
 }
 
 /// Refuses a name that is both `KEY@OWNER` and the key of one of the caller's own records.
-pub fn check_one_reading(
+pub(super) fn check_one_reading(
     view: &View<'_>,
     record_type: &Name,
     name: &str,

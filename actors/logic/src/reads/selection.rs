@@ -123,7 +123,7 @@ impl Selection {
     }
 
     /// Why a record of this type that was not found may be a private one, as the end of a sentence.
-    pub fn hint(&self, reader: &Reader<'_>, record_type: &Name) -> Result<&'static str> {
+    pub(super) fn hint(&self, reader: &Reader<'_>, record_type: &Name) -> Result<&'static str> {
         let LocalNode { state, registry, .. } = reader.node;
         if self.hides(reader, record_type)? || self.depends_on_shares(state, record_type)? {
             return Ok("; this node does not show you private records");

@@ -9,7 +9,7 @@ use minidlt_protocol::{
     keyed::Moment,
     private::PrivateRecord,
     state::ExecutionResult,
-    transaction::{TransactionBytes, open},
+    transaction::{Body, SignedTransaction, TransactionBytes, open},
     types::{Hash, Height, Name},
 };
 
@@ -45,6 +45,14 @@ pub trait LedgerStore {
     }
 }
 
+/// Decodes a transaction that the node has accepted, so that a failure means damage.
+pub fn open_stored(
+    id: &Hash,
+    bytes: &TransactionBytes,
+) -> Result<(SignedTransaction, Body), ReadError> {
+    open(bytes.as_slice()).map_err(|error| ReadError(format!("transaction {id}: {error}")))
+}
+
 /// The place and the result of a committed transaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inclusion {
@@ -72,8 +80,7 @@ impl CommittedPrivate {
         transaction: Hash,
         (inclusion, bytes): (Inclusion, TransactionBytes),
     ) -> Result<BTreeMap<Hash, Self>, ReadError> {
-        let (_, body) = open(bytes.as_slice())
-            .map_err(|error| ReadError(format!("transaction {transaction}: {error}")))?;
+        let (_, body) = open_stored(&transaction, &bytes)?;
         let is_ok = inclusion.outcome.is_ok();
         let changes = InventoryChange::of_body(transaction, &body, is_ok);
         Ok(Self::among(changes, transaction, &body.author.organisation, is_ok))

@@ -13,7 +13,7 @@ pub use self::{
     checks::CheckCache,
     error::{ReadError, StoreError, VaultError},
     event::Event,
-    ledger::{CommittedPrivate, Inclusion, LedgerStore},
+    ledger::{CommittedPrivate, Inclusion, LedgerStore, open_stored},
     notes::{Note, VaultNotes},
     vault::{FetchedContent, New, VaultStore},
 };

@@ -25,6 +25,8 @@ pub trait VaultStore: VaultNotes {
     fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError>;
     /// Whether a content or an attachment is here, committed or not.
     fn holds(&self, id: &ContentId) -> Result<bool, VaultError>;
+    /// Whether an organisation has accepted the loss of a record.
+    fn is_written_off(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError>;
     /// A faster reader of many records' notes, if the store has one. It may miss what is written
     /// after this call.
     fn bulk_notes(&self) -> Option<Box<dyn VaultNotes + '_>>;

@@ -125,7 +125,7 @@ impl Access {
                 Absence::NotSearched
             });
         }
-        let others = [record.holders, vault.shared_with(&id)?, vault.claimed_by(&id)?].concat();
+        let others = [record.holders, vault.by_shares(&id)?].concat();
         let others = others
             .iter()
             .filter(|one| **one != own)

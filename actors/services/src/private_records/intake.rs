@@ -3,7 +3,10 @@
 
 use std::sync::Arc;
 
-use minidlt_logic::intake::{Arrival, Gateway, Intake};
+use minidlt_logic::{
+    intake::{Arrival, Gateway, Intake},
+    stores::VaultStore as _,
+};
 use minidlt_protocol::{
     private::PrivateContents,
     transaction::Refusal,

@@ -17,8 +17,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use minidlt_logic::inventory::visit_updates;
 use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::{inventory::visit_updates, stores::VaultStore as _};
 use minidlt_protocol::{
     codec,
     contract::SharedReader,

@@ -1,6 +1,6 @@
 //! Reads contents: for nodes that may have them, and for users who may see them.
 
-use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::{stores::VaultNotes as _, stores::VaultStore as _};
 use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
     types::{Hash, Name, Timestamp},
@@ -56,12 +56,6 @@ impl MemberView<'_> {
 }
 
 impl Vault {
-    pub fn get(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
-        self.keys
-            .decrypted(id)
-            .map_or_else(|| self.load(id), |decrypted| Ok(Some(decrypted.content.clone())))
-    }
-
     /// Reads a content from the disk, even if it is in memory. A damaged one counts as lost.
     pub(super) fn load(&self, id: &ContentId) -> Result<Option<PrivateContent>, VaultError> {
         if let Ok(content) = self.open_content(id)?.transpose() {

@@ -19,6 +19,7 @@ use std::{
     },
 };
 
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     private::{Attachment, ContentId},
     types::{Hash, Name, Timestamp},

@@ -1,5 +1,6 @@
 //! Copies the attachments that a revision repeats for a joining holder.
 
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     contract::SharedReader,
     keyed::Moment,

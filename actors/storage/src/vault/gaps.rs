@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use minidlt_logic::{custody::wholly_missing, reads::gaps::ARRIVAL_MILLIS};
+use minidlt_logic::{
+    custody::wholly_missing, reads::gaps::ARRIVAL_MILLIS, stores::VaultStore as _,
+};
 use minidlt_protocol::{
     inventory::Gap,
     keyed::Moment,
@@ -70,7 +72,7 @@ impl IndexedContents<'_> {
         for scope in Scope::all(self.state, record_type, self.organisation)? {
             let secret = TagTable::at(self.state, Moment::LATEST).get(&scope, None, 1)?;
             if let Some(id) = secret.map(|secret| secret.content())
-                && self.vault.is_lacking(&id).map_err(|error| StateError(error.to_string()))?
+                && self.vault.is_lacking(&id).map_err(StateError::from)?
             {
                 gaps.push(self.gap(id.record, record_type)?);
             }
@@ -180,12 +182,8 @@ impl IndexedContents<'_> {
     }
 
     fn gap(&self, record: Hash, record_type: &Name) -> Result<Gap, StateError> {
-        let written_off = self.vault.is_written_off(&record, self.organisation);
-        Ok(Gap::new(
-            record,
-            Some(record_type.clone()),
-            written_off.map_err(|error| StateError(error.to_string()))?,
-        ))
+        let written_off = self.vault.is_written_off(&record, self.organisation)?;
+        Ok(Gap::new(record, Some(record_type.clone()), written_off))
     }
 
     /// Except those that are written off.

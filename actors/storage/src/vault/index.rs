@@ -27,7 +27,7 @@ use std::{
     time::Duration,
 };
 
-use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::{stores::VaultNotes as _, stores::VaultStore as _};
 use minidlt_protocol::{
     codec,
     contract::SharedReader,
@@ -337,7 +337,7 @@ impl IndexedContents<'_> {
 
 impl Contents for IndexedContents<'_> {
     fn content(&self, id: &ContentId) -> Result<Option<PrivateContent>, StateError> {
-        let content = self.vault.get(id).map_err(|error| StateError(error.to_string()))?;
+        let content = self.vault.get(id)?;
         if content.is_none() {
             self.missed.set(Some(id.record));
         }
@@ -366,18 +366,15 @@ impl Contents for IndexedContents<'_> {
     }
 
     fn is_written_off(&self, id: &ContentId) -> Result<bool, StateError> {
-        self.vault
-            .is_written_off(&id.record, self.organisation)
-            .map_err(|error| StateError(error.to_string()))
+        Ok(self.vault.is_written_off(&id.record, self.organisation)?)
     }
 
     fn is_shared(&self, id: &ContentId) -> Result<bool, StateError> {
-        self.vault.is_shared(id, self.organisation).map_err(|error| StateError(error.to_string()))
+        Ok(self.vault.is_shared(id, self.organisation)?)
     }
 
     fn lacks_share(&self, id: &ContentId) -> Result<bool, StateError> {
-        Ok(self.vault.is_lacking(id).map_err(|error| StateError(error.to_string()))?
-            && self.is_shared(id)?)
+        Ok(self.vault.is_lacking(id)? && self.is_shared(id)?)
     }
 
     fn awaits_any(&self, record_type: &Name) -> Result<bool, HoldingsError> {

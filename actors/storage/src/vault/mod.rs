@@ -26,7 +26,6 @@ mod cipher;
 mod damaged;
 mod database;
 mod disk_space;
-mod extracts;
 mod gaps;
 pub(crate) mod index;
 mod keyring;
@@ -55,11 +54,10 @@ use std::{
 };
 
 use minidlt_config::WrappingKeys;
-use minidlt_logic::stores::CheckCache;
-use minidlt_logic::stores::VaultNotes as _;
+use minidlt_logic::stores::{CheckCache, VaultNotes as _};
 use minidlt_protocol::{
     bookkeeping::CONTENT_OVERHEAD_BYTES as OVERHEAD_BYTES,
-    private::{ContentId, PrivateContent, PrivateRefused},
+    private::{ContentId, PrivateContent},
     types::{Hash, Height, Name, Timestamp},
 };
 use rocksdb::{DB, WriteBatch};
@@ -333,16 +331,6 @@ impl Vault {
         Ok(free >= needed)
     }
 
-    pub fn no_room(&self, id: &ContentId, by: &Name) -> Result<PrivateRefused, VaultError> {
-        let lacking = self.missing(id)?.iter().map(MissingAttachment::size_on_disk).sum();
-        let has_disk = self.has_disk(&mut self.change(), lacking)?;
-        Ok(if has_disk { PrivateRefused::Full(by.clone()) } else { PrivateRefused::DiskFull })
-    }
-
-    pub fn has_room(&self) -> Result<bool, VaultError> {
-        self.has_disk(&mut self.change(), 0)
-    }
-
     fn failed(&self, reason: impl ToString) -> VaultError {
         VaultError { path: self.path.clone(), reason: reason.to_string() }
     }
@@ -353,44 +341,6 @@ impl Vault {
         self.room.lock().unwrap_or_else(|_| {
             fatal::stop("a panic has interrupted a change of the private records")
         })
-    }
-
-    pub fn keep(&self, new: &[New]) -> Result<BTreeSet<ContentId>, VaultError> {
-        self.keep_waiting(new, None)
-    }
-
-    pub fn keep_proposed(
-        &self,
-        new: &[New],
-        now: Timestamp,
-    ) -> Result<BTreeSet<ContentId>, VaultError> {
-        self.keep_waiting(new, Some(now))
-    }
-
-    pub fn proposed_before(&self, time: Timestamp) -> Result<Vec<ContentId>, VaultError> {
-        let mut found = Vec::new();
-        for row in self.rows(PROPOSED) {
-            let (key, since) = row?;
-            if self.decode::<Timestamp>(&since)? < time {
-                found.extend(key.get(1..).and_then(ContentId::from_bytes));
-            }
-        }
-        Ok(found)
-    }
-
-    pub fn discard(&self, ids: &[ContentId]) -> Result<(), VaultError> {
-        let mut room = self.change();
-        let mut batch = WriteBatch::default();
-        let mut doomed = Erasure::default();
-        let mut parts = BTreeSet::new();
-        for id in ids {
-            if self.has(PROPOSED, id)? {
-                parts.extend(self.all_of(&id.record)?);
-            }
-        }
-
-        parts.iter().try_for_each(|id| self.doom(&mut room, &mut batch, id, &mut doomed))?;
-        if batch.is_empty() { Ok(()) } else { self.forget(&mut room, batch, doomed) }
     }
 
     /// Stores new contents, and returns the ids of those for which there is no room. `proposed` is
@@ -457,27 +407,6 @@ impl Vault {
             }
         }
         Ok(())
-    }
-
-    pub fn keep_fetched(&self, fetched: &[FetchedContent]) -> Result<usize, VaultError> {
-        let mut room = self.change();
-        if !self.has_disk(&mut room, 0)? {
-            return Ok(0);
-        }
-
-        let mut batch = WriteBatch::default();
-        let mut fresh = BTreeMap::new();
-        for FetchedContent { id, by, content } in fetched {
-            if let Some(until) = self.read(LACKING, id)?.filter(|_| !fresh.contains_key(id)) {
-                let one = NewContent { id: *id, by, content };
-                self.put_held(&mut room, &mut batch, &one, until)?;
-                fresh.insert(*id, one);
-            }
-        }
-
-        let fresh: Vec<NewContent<'_>> = fresh.into_values().collect();
-        self.store(&mut room, batch, &fresh)?;
-        Ok(fresh.len())
     }
 
     /// Marks a lacking content as held, in `batch`. Its attachments are lacking from now on.
@@ -586,22 +515,9 @@ impl Vault {
         Ok(())
     }
 
-    pub fn holds(&self, id: &ContentId) -> Result<bool, VaultError> {
-        Ok(self.keys.decrypted(id).is_some() || self.has(ENTRY, id)?)
-    }
-
     /// Whether the ledger says that this organisation holds it, and it is here.
     pub fn is_held(&self, id: &ContentId) -> Result<bool, VaultError> {
         self.has(HELD, id)
-    }
-
-    pub fn reached(&self) -> Result<(Height, Option<Hash>), VaultError> {
-        let found = self.db.get(REACHED).map_err(|error| self.failed(error))?;
-        let found = found.as_deref().and_then(|bytes| bytes.strip_prefix(self.network.as_bytes()));
-        let Some((height, block)) = found.and_then(<[u8]>::split_first_chunk) else {
-            return Ok(Default::default());
-        };
-        Ok((Height::new(u64::from_be_bytes(*height)), block.try_into().ok().map(Hash::from_bytes)))
     }
 
     /// Notes up to which height the ledger was searched.
@@ -613,41 +529,6 @@ impl Vault {
     /// Up to which height the ledger was searched since the node started.
     pub fn searched(&self) -> watch::Receiver<Height> {
         self.searched.subscribe()
-    }
-
-    pub fn follow(&self, height: Height, block: &Hash, events: &[Event]) -> Result<(), VaultError> {
-        let mut room = self.change();
-        // A purge is final, so it may come before the other events.
-        self.purge(&mut room, events)?;
-        let destroyed = self.purge_for_signers(&mut room, events)?;
-
-        let mut batch = WriteBatch::default();
-        let mut seen = BTreeSet::new();
-        let stored = self.bulk_reader();
-        for event in events {
-            match event {
-                // Blocks can be searched again, which must not bring back a purged record.
-                Event::Held { id, .. } if !seen.insert(*id) || stored.is_purged(&id.record)? => {}
-                Event::Held { id, .. } if destroyed.contains(&id.record) => {}
-                Event::Held { id, until } => {
-                    self.put_committed(&mut room, &mut batch, &stored, id, *until)?
-                }
-                Event::Shared { record, with } => {
-                    batch.put(rows::shared(record, with.as_str()), [])
-                }
-                Event::Claimed { record, by } => batch.put(rows::claimed(record, by.as_str()), []),
-                Event::Granted { record, to } => batch.put(rows::granted(record, to.as_str()), []),
-                Event::Purged(_) | Event::PurgedBy { .. } => {}
-            }
-        }
-
-        // If a height without events is lost, its block is searched again.
-        batch.put(
-            REACHED,
-            [self.network.as_bytes().as_slice(), &height.get().to_be_bytes(), block.as_bytes()]
-                .concat(),
-        );
-        self.write(batch, !events.is_empty())
     }
 
     /// Destroys all records that these events purge, in one write.
@@ -717,17 +598,6 @@ impl Vault {
         let id = |key: &[u8]| key.get(1..).and_then(ContentId::from_bytes);
         let rows = self.rows_in(from..vec![kind + 1]).take(limit);
         rows.filter_map(|row| row.map(|(key, _)| id(&key)).transpose()).collect()
-    }
-
-    pub fn forget_expired(&self, ledger: Timestamp, now: Timestamp) -> Result<usize, VaultError> {
-        let mut count = 0;
-        loop {
-            let (forgotten, is_all) = self.forget_some(ledger, now)?;
-            count += forgotten;
-            if is_all {
-                return Ok(count);
-            }
-        }
     }
 
     /// Forgets one batch of expired contents. Returns their number, and whether this was the last

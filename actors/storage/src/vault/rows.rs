@@ -214,27 +214,6 @@ impl Vault {
         Ok(all)
     }
 
-    /// The organisations that became holders of a record when it was on the ledger already.
-    pub fn shared_with(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
-        self.organisations_in(shared(record, ""))
-    }
-
-    /// Those that say so, and may not fetch it: see [`super::Event::Claimed`].
-    pub fn claimed_by(&self, record: &Hash) -> Result<Vec<Name>, VaultError> {
-        self.organisations_in(claimed(record, ""))
-    }
-
-    pub fn restart_for(&self, arrivals: u64) -> Result<bool, VaultError> {
-        let known = self.db.get_pinned(ARRIVALS).map_err(|error| self.failed(error))?;
-        if known.map_or(Ok(0), |bytes| self.decode::<u64>(&bytes))? == arrivals {
-            return Ok(false);
-        }
-        let mut batch = WriteBatch::default();
-        batch.delete(REACHED);
-        batch.put(ARRIVALS, codec::encode(&arrivals));
-        self.write(batch, true).map(|()| true)
-    }
-
     pub fn give_up(&self, id: &ContentId) -> Result<(), VaultError> {
         let mut room = self.change();
         let mut batch = WriteBatch::default();

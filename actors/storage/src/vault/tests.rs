@@ -1,6 +1,10 @@
 use std::sync::Arc;
 
-use minidlt_protocol::{private::Attachment, transaction::Content};
+use minidlt_logic::stores::{Note, VaultStore as _};
+use minidlt_protocol::{
+    private::{Attachment, PrivateRefused},
+    transaction::Content,
+};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};
 
@@ -191,10 +195,10 @@ fn vault_remembers_with_whom_a_record_was_shared() {
     let (_directory, vault) = vault();
     let records = [1, 2].map(|n| new(n, 0).id.record);
     let names: [Name; 2] = ["Org05", "Org06"].map(|name| name.parse().unwrap());
-    assert!(vault.shared_with(&records[0]).unwrap().is_empty());
+    assert!(vault.noted(&records[0], Note::Shared).unwrap().is_empty());
     let events = names.clone().map(|with| Event::Shared { record: records[0], with });
     vault.follow(Height::new(2), &Hash::ZERO, &events).unwrap();
-    assert_eq!(vault.shared_with(&records[0]).unwrap(), names);
+    assert_eq!(vault.noted(&records[0], Note::Shared).unwrap(), names);
     vault
         .follow(
             Height::new(9),
@@ -202,8 +206,8 @@ fn vault_remembers_with_whom_a_record_was_shared() {
             &names.clone().map(|by| Event::Claimed { record: records[1], by }),
         )
         .unwrap();
-    assert_eq!(vault.claimed_by(&records[1]).unwrap(), names);
-    assert!(vault.shared_with(&records[1]).unwrap().is_empty());
+    assert_eq!(vault.noted(&records[1], Note::Claimed).unwrap(), names);
+    assert!(vault.noted(&records[1], Note::Shared).unwrap().is_empty());
 }
 
 #[test]

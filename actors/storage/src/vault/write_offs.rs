@@ -26,7 +26,7 @@ impl Loss {
         Self { record, attachment }
     }
 
-    fn key(&self, organisation: &Name) -> Vec<u8> {
+    pub(super) fn key(&self, organisation: &Name) -> Vec<u8> {
         let mut key = rows::written_off(&self.record, organisation.as_str());
         if let Some(leaf) = self.attachment {
             key.push(0);
@@ -41,11 +41,6 @@ impl Vault {
         let mut batch = WriteBatch::default();
         losses.iter().for_each(|loss| batch.put(loss.key(organisation), []));
         self.write(batch, true)
-    }
-
-    /// Whether an organisation's work no longer waits for this record.
-    pub fn is_written_off(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError> {
-        self.there(&Loss::new(*record, None).key(organisation))
     }
 
     /// Whether `own` has written it off, or all the `recipients` for which it is responsible have.

@@ -15,6 +15,7 @@ mod one_meaning;
 mod repetition;
 mod reproducibility;
 mod signatures;
+mod unfunded;
 mod upgrades;
 mod validity;
 mod versions;
@@ -171,6 +172,9 @@ impl Checkers {
         self.violations.extend(self.reproducibility.check(action, world, model)?);
         self.violations.extend(conservation::check_books(world, model)?);
         self.violations.extend(self.closings.check(world, model)?);
+        if matches!(action, Action::Proposal(_) | Action::Load(_) | Action::Run(_)) {
+            self.violations.extend(unfunded::check(world)?);
+        }
 
         self.violations.extend(self.accountability.check(action, world, model)?);
         Ok(())

@@ -10,6 +10,7 @@ mod keeping;
 mod names;
 mod placeholders;
 mod proposals;
+mod reading;
 mod recovery;
 mod requests;
 mod reveal;
@@ -27,6 +28,7 @@ use serde_json::{Value, json};
 
 pub use self::clients::ClientLog;
 pub use self::names::convert;
+pub use self::reading::{rows_of, unless_refused};
 pub(crate) use self::reveal::with_content;
 use crate::{
     history::{Action, Setup, Timing, Transaction},

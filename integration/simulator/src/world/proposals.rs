@@ -65,7 +65,7 @@ impl World {
 
     /// Has these people sign those of the proposals that ask them. A refusal of one does not stop
     /// the others.
-    pub(super) fn approve(&mut self, proposals: &[Hash], people: &[Identity]) -> Result<()> {
+    pub fn approve(&mut self, proposals: &[Hash], people: &[Identity]) -> Result<()> {
         for id in proposals {
             for person in people {
                 if self.network.asks(id, person)

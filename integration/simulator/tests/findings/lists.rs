@@ -8,7 +8,7 @@ use super::{Market, deposit};
 
 impl Market {
     fn deposits(&self, member: Org, query: &str) -> Result<Value> {
-        self.0.world.network.list_records(&member.name(), &"deposit".parse().unwrap(), query)
+        self.0.world.read(member, &format!("/v1/records/deposit?{query}"))
     }
 
     /// Depot is the other holder of each deposit, so it is stopped.

@@ -8,6 +8,7 @@ use std::{
 };
 
 use fastrand::Rng;
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::private::ContentId;
 use minidlt_sandbox::Node;
 use minidlt_simulator::history::Action;

@@ -14,7 +14,8 @@ use std::{env, error::Error};
 
 use fastrand::Rng;
 use minidlt_simulator::{
-    feature::Feature, generator::Generator, search::ACTIONS, simulation::Simulation,
+    feature::Feature, generator::Generator, history::Action, search::ACTIONS,
+    simulation::Simulation,
 };
 
 use self::pair::Pair;
@@ -23,6 +24,16 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 /// So many nodes of each history get real stores.
 const NODES: usize = 2;
+
+/// All that reaches the vault. Private records without a key have terms if time passes.
+const FEATURES: [Feature; 6] = [
+    Feature::Deadlines,
+    Feature::Hosting,
+    Feature::Losses,
+    Feature::Privacy,
+    Feature::Purges,
+    Feature::Shares,
+];
 
 /// `TEST_SEED` and `TEST_SEEDS` choose other histories.
 #[test]
@@ -37,7 +48,7 @@ fn real_stores_answer_as_those_of_the_sandbox() {
 
 fn run(seed: u64) {
     let mut generator = Generator::new(seed, None);
-    generator.features.extend([Feature::Privacy, Feature::Losses, Feature::Purges]);
+    generator.features.extend(FEATURES);
     generator.features.remove(&Feature::Recovery);
     let mut simulation = Simulation::new(&generator.setup()).unwrap();
 
@@ -49,8 +60,13 @@ fn run(seed: u64) {
         pairs.push(Pair::new(&node.identity, &network.chain, random.fork()).unwrap());
     }
 
-    while simulation.outcomes.len() < ACTIONS {
-        let action = generator.action(&simulation.world, &simulation.model);
+    while simulation.outcomes.len() <= ACTIONS {
+        let mut action = generator.action(&simulation.world, &simulation.model);
+        if simulation.outcomes.len() == ACTIONS {
+            // Then all terms have ended.
+            action = Action::Wait { hours: 48 };
+        }
+
         // The simulator tries some lies only in a copy of the world.
         if generator.branch_length(&action, &simulation.model).is_some() {
             continue;

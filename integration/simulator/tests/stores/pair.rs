@@ -11,7 +11,7 @@ use minidlt_logic::{
 };
 use minidlt_protocol::{
     private::{ContentId, PrivateContent},
-    types::{Identity, Timestamp},
+    types::Identity,
 };
 use minidlt_sandbox::{Chain, Network, Node};
 use minidlt_simulator::history::Action;
@@ -25,6 +25,8 @@ const WAIT_MILLIS: u64 = 20_000;
 const FAULT_EVERY: u32 = 5;
 /// Reads are slow, so they follow only faults and one other action in so many.
 const READ_EVERY: u32 = 10;
+/// After one action in so many, nothing can be fetched.
+const CUT_OFF_EVERY: u32 = 4;
 /// One step in so many is followed by a kill.
 const KILL_EVERY: u32 = 40;
 
@@ -62,7 +64,7 @@ impl Pair {
             self.faults.inject(&mut self.real, &mut self.twin)?;
         }
 
-        self.keep_waiting(source, *now)?;
+        self.keep_waiting(source, network)?;
         self.real.commit(network)?;
         self.maybe_kill()?;
 
@@ -70,9 +72,12 @@ impl Pair {
         self.twin.search(chain, *now, &mut Default::default())?;
         self.maybe_kill()?;
 
-        fetch(&self.real.local(*now), &self.real.vault().lacking(None, usize::MAX)?, source)?;
-        fetch(&self.twin.local(chain, *now), &self.twin.vault.lacking(), source)?;
-        self.write_off(source, chain)?;
+        let is_cut_off = self.random.u32(..CUT_OFF_EVERY) == 0;
+        if !is_cut_off {
+            fetch(&self.real.local(*now), &self.real.vault().lacking(None, usize::MAX)?, source)?;
+            fetch(&self.twin.local(chain, *now), &self.twin.vault.lacking(), source)?;
+        }
+        let has_written_off = self.write_off(chain)?;
         self.maybe_kill()?;
 
         self.real.settle()?;
@@ -80,7 +85,7 @@ impl Pair {
         self.twin.audit(chain, &mut Default::default())?;
 
         Comparison { real: &self.real, twin: &self.twin, network }.compare_inventory()?;
-        if has_fault || self.random.u32(..READ_EVERY) == 0 {
+        if has_fault || has_written_off || self.random.u32(..READ_EVERY) == 0 {
             self.compare_reads(network)?;
         }
         Ok(())
@@ -98,7 +103,8 @@ impl Pair {
 
     /// Stores the source's new contents before their block comes. Half of the committed ones are
     /// left to be fetched.
-    fn keep_waiting(&mut self, source: &Node, now: Timestamp) -> Result {
+    fn keep_waiting(&mut self, source: &Node, network: &Network) -> Result {
+        let now = network.now;
         let later = now.plus_millis(WAIT_MILLIS);
         let is_proposed = source.vault.proposed_before(later)?;
         let was_proposed = self.twin.vault.proposed_before(later)?;
@@ -113,7 +119,16 @@ impl Pair {
 
             let content = source.vault.get(&id)?.expect("it is stored");
             let new = New { id, by: content.author.organisation.clone(), expires: later, content };
-            if is_proposed.contains(&id) { proposed.push(new) } else { promised.push(new) }
+            if is_proposed.contains(&id) {
+                proposed.push(new);
+                continue;
+            }
+
+            // Few histories have private proposals, so others also pass through that state.
+            if self.random.bool() {
+                proposed.push(New { by: new.by.clone(), content: new.content.clone(), ..new });
+            }
+            promised.push(new);
         }
 
         let mut ended = was_proposed;
@@ -123,21 +138,25 @@ impl Pair {
             vault.keep_proposed(&proposed, now)?;
             vault.keep(&promised)?;
         }
-        Ok(())
+
+        // The commit would hide a difference.
+        Comparison { real: &self.real, twin: &self.twin, network }.compare_inventory()
     }
 
-    fn write_off(&mut self, source: &Node, chain: &Chain) -> Result {
-        for id in self.twin.vault.lacking() {
-            for member in chain.registry.organisations.keys() {
-                if source.vault.is_written_off(&id.record, member)
-                    && !self.twin.vault.is_written_off(&id.record, member)
-                    && self.twin.write_off(&id, member, chain).is_ok()
-                {
-                    self.real.vault().write_off(&[Loss::new(id.record, None)], member)?;
-                }
-            }
+    /// Sometimes one of the members that the node serves writes off one content. Returns whether.
+    fn write_off(&mut self, chain: &Chain) -> Result<bool> {
+        let served = chain.registry.tenants(&self.twin.identity.organisation);
+        let members = chain.registry.organisations.keys().filter(|name| served.contains(name));
+        let member = self.random.choice(members.collect::<Vec<_>>());
+        let Some((id, member)) = self.random.choice(self.twin.vault.lacking()).zip(member) else {
+            return Ok(false);
+        };
+
+        if self.random.u32(..3) > 0 || self.twin.write_off(&id, member, chain).is_err() {
+            return Ok(false);
         }
-        Ok(())
+        self.real.vault().write_off(&[Loss::new(id.record, None)], member)?;
+        Ok(true)
     }
 
     fn compare_reads(&mut self, network: &Network) -> Result {

@@ -1,12 +1,14 @@
-//! The API routes that the client core requests. None waits: nothing arrives during a request.
+//! The API routes that the client core and the simulator request. None waits: nothing arrives during a request.
 
 use minidlt_logic::reads::{
-    self, Reader,
+    self, Reader, Reading,
     balances::BalanceRequest,
     gaps::Attempt,
+    history::HistoryRequest,
     parameters::{self, part, query},
     private_books::{KnownAccounts, check_followed},
     query_string::{self, take},
+    record::Target,
     records::ListRequest,
     registry,
 };
@@ -15,9 +17,9 @@ use minidlt_protocol::{
     state,
     types::{Identity, Name},
 };
-use minidlt_wire::{Balances, Completeness, RecordPage, WithGaps};
+use minidlt_wire::{Balances, Completeness, OneRecordQuery, RecordQuery, WithGaps};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::proposals;
 use crate::{
@@ -27,7 +29,7 @@ use crate::{
 
 /// Answers a user's request with JSON. `target` is the path with its query string.
 pub(super) fn answer(
-    network: &mut Network,
+    network: &Network,
     gateway: &Gateway,
     user: &Identity,
     target: &str,
@@ -62,11 +64,21 @@ pub(super) fn answer(
             let name = part("name", name)?;
             encode(network.compare(gateway, user, &name, rows, &query(&text)?, Cover::Previewed)?)
         }
-        ["records", name] => {
-            encode(network.read(gateway, user, |reader| {
-                records(reader, name, &text, completeness, page_size)
-            })?)
-        }
+        ["records", name] => encode(network.read(gateway, user, |reader| {
+            let mut request = ListRequest::parse(reader, name, &text)?;
+            request.limit = request.limit.min(page_size);
+            admit(request.page(reader)?, reader, completeness)
+        })?),
+        ["records", name, key] => encode(network.read(gateway, user, |reader| {
+            let OneRecordQuery { height, time, holders, private } = query(&text)?;
+            let path = (name.into(), key.into());
+            let target = Target::parse(reader, path, holders.as_deref(), private)?;
+            target.get(reader, RecordQuery { height, time })
+        })?),
+        ["records", name, key, "history"] => encode(network.read(gateway, user, |reader| {
+            let request = HistoryRequest::parse(reader, (name.into(), key.into()), &text)?;
+            admit(request.page(reader)?, reader, completeness)
+        })?),
         ["organisations"] => encode(registry::organisations(&chain.registry)),
         ["books"] => encode(registry::books(&chain.registry)),
         ["books", name, "balances"] => {
@@ -85,41 +97,20 @@ pub(super) fn answer(
 }
 
 impl Network {
-    /// Answers `GET /v1/records/TYPE?QUERY` for a member at its own node, with all pages in one.
-    pub fn list_records(&self, member: &Name, record_type: &Name, query: &str) -> Result<Value> {
-        let user = self.reader_of(member).ok_or_else(|| {
-            Error::refusal("forbidden", format!("nobody may read the private records of {member}"))
-        })?;
-        let (completeness, query) = take_completeness(query)?;
-        let read = |text: &str| {
-            self.read(&Gateway::Own, user, |reader| {
-                records(reader, record_type.as_str(), text, completeness, self.page_size)
-            })
-        };
-
-        let mut all = read(&query)?;
-        while let Some(next) = all.answer.next.take() {
-            let WithGaps { answer, gaps, undelivered } = read(&format!("{query}&after={next}"))?;
-            all.answer.records.extend(answer.records);
-            all.answer.next = answer.next;
-            all.gaps.merge(gaps);
-            all.undelivered.merge(undelivered);
-        }
-        Ok(json!(all))
+    /// Answers a user's `GET` at the node that serves a member.
+    pub fn get(&self, member: &Name, user: &Identity, target: &str) -> Result<Value> {
+        let text = answer(self, &Gateway::Foreign(member.clone()), user, target, None)?;
+        serde_json::from_str(&text).map_err(Error::fault)
     }
 }
 
-fn records(
+/// Refuses an answer that lacks more than its caller accepts.
+fn admit<T>(
+    reading: Reading<T>,
     reader: &Reader<'_>,
-    record_type: &str,
-    query_string: &str,
     completeness: Completeness,
-    page_size: usize,
-) -> reads::Result<WithGaps<RecordPage>> {
-    let mut request = ListRequest::parse(reader, record_type, query_string)?;
-    request.limit = request.limit.min(page_size);
-
-    let Attempt { answer, missing, .. } = request.page(reader)?.sort(reader, completeness)?;
+) -> reads::Result<WithGaps<T>> {
+    let Attempt { answer, missing, .. } = reading.sort(reader, completeness)?;
     Ok(completeness.admit(answer, missing)?)
 }
 

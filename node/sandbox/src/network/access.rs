@@ -40,7 +40,7 @@ impl Network {
             node: &node.local(&self.chain, self.now),
             index: &node.indexes(&self.chain, &caller.organisation),
             caller,
-            readers: &Readers::Everybody,
+            readers: &node.readers,
             log: &|_| {},
         })?)
     }

@@ -110,10 +110,10 @@ impl Network {
         Ok(self.check(Source::Block, &(&submission.transaction).into())?)
     }
 
-    /// Verifies a transaction that a user proposes.
-    pub(super) fn verify_on_arrival(&self, submission: &Submission) -> Result<SharedTransaction> {
+    /// Verifies a proposal without its endorsements.
+    pub(super) fn verify_relayed(&self, bare: &TransactionBytes) -> Result<SharedTransaction> {
         let _stage = meter::enter(Stage::Verification);
-        Ok(self.check(Source::Relayed, &(&submission.transaction).into())?)
+        Ok(self.check(Source::Relayed, bare)?)
     }
 
     /// Does the work of a Verifier.

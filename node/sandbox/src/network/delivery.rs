@@ -36,12 +36,12 @@ pub(super) enum Message {
     Undecided(undecided::Contents),
     Digests(Vec<ProposalDigest>),
     GetCopies(Vec<Hash>),
-    Copies(Vec<(Hash, ProposalCopy)>),
+    Copies(Vec<ProposalCopy>),
 }
 
 /// A message on its way between the nodes of two organisations.
 #[derive(Clone)]
-pub(super) struct Delayed {
+pub(super) struct Envelope {
     from: Name,
     to: Name,
     message: Message,
@@ -88,10 +88,10 @@ impl Network {
         if self.delayed.len() == MAX_DELAYED {
             self.take_delayed();
         }
-        self.delayed.push(Delayed { from: from.clone(), to: to.clone(), message });
+        self.delayed.push(Envelope { from: from.clone(), to: to.clone(), message });
     }
 
-    fn take_delayed(&mut self) -> Option<Delayed> {
+    fn take_delayed(&mut self) -> Option<Envelope> {
         let position = self.faults.below(self.delayed.len())?;
         Some(self.delayed.swap_remove(position))
     }
@@ -100,7 +100,7 @@ impl Network {
     pub(super) fn deliver_late(&mut self) -> Result<()> {
         if !self.delayed.is_empty()
             && self.faults.happens(Fault::DeliveredLate, LATE_DELIVERY_ODDS)
-            && let Some(Delayed { from, to, message }) = self.take_delayed()
+            && let Some(Envelope { from, to, message }) = self.take_delayed()
             && self.is_connected(&self.nodes[&from])
             && self.is_connected(&self.nodes[&to])
         {
@@ -139,7 +139,9 @@ impl Network {
                 None
             }
             Message::Digests(digests) => self.compare_digests(node, from, &digests)?,
-            Message::GetCopies(ids) => Some(self.give_copies(node, from, &ids)?),
+            Message::GetCopies(ids) => {
+                Some(Message::Copies(node.inbox(&self.chain, self.now).copies_for(&ids, from)?))
+            }
             Message::Copies(copies) => {
                 self.take_copies(node, from, copies)?;
                 None

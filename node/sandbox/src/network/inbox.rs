@@ -3,17 +3,15 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use minidlt_config::Readers;
 use minidlt_logic::{
-    access,
     intake::{Budget, Checked},
     proposals::{Depth, Follower, ProposalStore, Proposer, Viewer},
 };
 use minidlt_protocol::{
     block::SharedTransaction,
     private::PrivateContents,
-    proposals::{Proposal, ProposalCopy, ProposalDigest},
-    transaction::{Endorsement, Transaction, open},
+    proposals::{Proposal, ProposalCopy, ProposalDigest, divide},
+    transaction::{Endorsement, Transaction, id_of, open},
     types::{Hash, Identity, Name},
 };
 
@@ -58,15 +56,10 @@ impl Network {
         look(&Viewer {
             inbox: node.inbox(&self.chain, self.now),
             who,
-            may_read_private: self.may_read_private(node, who),
+            may_read_private: node.shows_private_to(who, &self.chain),
             is_connected: &is_connected,
             log_read: &|_| {},
         })
-    }
-
-    fn may_read_private(&self, node: &Node, who: &Identity) -> bool {
-        let own = &node.identity.organisation;
-        access::check(who, own, &Readers::Everybody, &self.chain.registry).is_ok()
     }
 
     /// Has a transaction wait at the nodes, or adds its endorsements to the one that does.
@@ -95,12 +88,12 @@ impl Network {
         caller: &Identity,
         submission: &Submission,
     ) -> Result<()> {
-        let bare = self.verify_bare(submission)?;
+        let (bare, endorsements) = divide(&(&submission.transaction).into())?;
+        let transaction = (self.verify_relayed(&bare)?, &endorsements[..]);
         let contents = submission.private_contents();
-        let transaction = (bare, &submission.transaction.endorsements[..]);
 
         let node = self.node_at(gateway, &caller.organisation)?;
-        let may_read_private = self.may_read_private(node, caller);
+        let may_read_private = node.shows_private_to(caller, &self.chain);
         let by = Proposer { identity: caller.clone(), may_read_private };
         node.inbox(&self.chain, self.now).propose(&by, transaction, contents, budget_of(node))?;
 
@@ -108,15 +101,6 @@ impl Network {
             Some(refusal) if self.mempool.get(&submission.id).is_none() => Err(refusal),
             _ => Ok(()),
         }
-    }
-
-    /// Verifies a proposal without its endorsements.
-    fn verify_bare(&self, submission: &Submission) -> Result<SharedTransaction> {
-        let mut transaction = submission.transaction.clone();
-        transaction.endorsements.clear();
-
-        let bare = Submission { id: submission.id, transaction, contents: vec![] };
-        self.verify_on_arrival(&bare)
     }
 
     /// Has each running node review its proposals, and exchange them with the others.
@@ -192,38 +176,29 @@ impl Network {
         Ok((!lacking.is_empty()).then_some(Message::GetCopies(lacking)))
     }
 
-    pub(super) fn give_copies(&self, node: &Node, asker: &Name, ids: &[Hash]) -> Result<Message> {
-        let inbox = node.inbox(&self.chain, self.now);
-        let mut copies = Vec::new();
-        for id in ids {
-            copies.extend(inbox.copy_for(id, asker)?.map(|copy| (*id, copy)));
-        }
-        Ok(Message::Copies(copies))
-    }
-
     /// A copy that is refused is requested again in the next exchange.
     pub(super) fn take_copies(
         &self,
         node: &Node,
         from: &Name,
-        copies: Vec<(Hash, ProposalCopy)>,
+        copies: Vec<ProposalCopy>,
     ) -> Result<()> {
-        for (id, copy) in copies {
-            if let Err(fault @ Error::Fault(_)) = self.take_copy(id, copy, from, node) {
+        for copy in copies {
+            if let Err(fault @ Error::Fault(_)) = self.take_copy(copy, from, node) {
                 return Err(fault);
             }
         }
         Ok(())
     }
 
-    fn take_copy(&self, id: Hash, copy: ProposalCopy, from: &Name, to: &Node) -> Result<()> {
-        let (transaction, _) = open(copy.transaction.as_slice())?;
-        let submission = Submission { id, transaction, contents: vec![] };
+    fn take_copy(&self, copy: ProposalCopy, from: &Name, to: &Node) -> Result<()> {
+        let (bare, endorsements) = divide(&copy.transaction)?;
+        let id = id_of(&self.chain.network, &open(bare.as_slice())?.0.body);
         let is_new = to.proposals.get(&id).is_none();
-        let bare = is_new.then(|| self.verify_bare(&submission)).transpose()?;
+        let bare = is_new.then(|| self.verify_relayed(&bare)).transpose()?;
 
-        let transaction = (bare, &submission.transaction.endorsements[..]);
-        Ok(to.inbox(&self.chain, self.now).merge((&id, from), transaction, copy, budget_of(to))?)
+        let inbox = to.inbox(&self.chain, self.now);
+        Ok(inbox.merge((&id, from), (bare, &endorsements), copy, budget_of(to))?)
     }
 
     /// Has each running node submit the proposals that `choose` returns for it.

@@ -6,7 +6,6 @@ use minidlt_logic::{
 };
 use minidlt_protocol::{
     bookkeeping::DecisionDraft,
-    decision::Basis,
     mempool::BlockBudget,
     transaction::Operation,
     types::{Identity, Name, Timestamp},
@@ -70,7 +69,7 @@ impl Network {
         if !self.nodes[keeper].is_honest {
             if let Some(draft) = self.draft_decision(keeper)? {
                 let submission = self.sign_decision(me, draft)?;
-                self.submit_decision(keeper, &submission)?;
+                self.submit_decision(&submission)?;
             }
             return Ok(false);
         }
@@ -96,7 +95,7 @@ impl Network {
         }
 
         if has_room {
-            self.submit_decision(keeper, &submission)?;
+            self.submit_decision(&submission)?;
         }
         let bookkeeper = self.bookkeeper_of(keeper)?;
         bookkeeper.keeper.sent(submission.id, attempt, bookkeeper.uptime);
@@ -114,7 +113,7 @@ impl Network {
         let Bookkeeper { follower, keeper, uptime } = bookkeeper;
         let local = &node.local(&self.chain, self.now);
 
-        let waiting = Keeper::candidates(local, self.mempool.undecided().cloned().collect());
+        let waiting = Keeper::candidates(local, self.list_undecided(local.own()));
         if keeper.may_have_groups(&waiting) {
             // The ledger's time stands still while a keeper waits.
             let now = Timestamp::from_millis(uptime.as_millis() as u64);
@@ -131,9 +130,9 @@ impl Network {
         Ok(if left_out == 0 { Outcome::Idle } else { Outcome::Postponed })
     }
 
-    fn submit_decision(&mut self, keeper: &Name, submission: &Submission) -> Result<()> {
-        self.mempool.set_basis(keeper.clone(), Basis::read(&*self.chain.state, keeper)?);
-        Ok(self.mempool.insert(self.verify(submission)?, self.now)?)
+    fn submit_decision(&mut self, submission: &Submission) -> Result<()> {
+        let decision = self.verify(submission)?;
+        Ok(self.pool().admit(&decision)?)
     }
 
     /// The first decision of a keeper that starts now, if nothing else arrives. A dishonest one
@@ -142,7 +141,7 @@ impl Network {
         let Ok(node) = self.node_of(keeper) else { return Ok(None) };
         if !node.is_honest {
             let local = node.local(&self.chain, self.now);
-            let waiting = Keeper::candidates(&local, self.mempool.undecided().cloned().collect());
+            let waiting = Keeper::candidates(&local, self.list_undecided(local.own()));
             let waiting: Vec<_> = waiting.iter().map(|shared| &***shared).collect();
             return Ok(local
                 .bookkeeping(|books| books.decide(&node.identity, waiting, self.now))?

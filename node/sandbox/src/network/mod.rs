@@ -24,7 +24,7 @@ use minidlt_protocol::{
     types::{Hash, Name, Timestamp},
 };
 
-use self::delivery::Delayed;
+use self::delivery::Envelope;
 pub(crate) use self::{access::Gateway, comparison::Cover};
 pub use self::{
     edits::RowEdit,
@@ -54,7 +54,7 @@ pub struct Network {
     /// it.
     pub submitted: BTreeMap<Hash, TransactionBytes>,
     pub faults: Faults,
-    delayed: Vec<Delayed>,
+    delayed: Vec<Envelope>,
     nonce: u64,
 }
 

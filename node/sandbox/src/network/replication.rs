@@ -7,7 +7,10 @@ use minidlt_logic::custody::{
     schedule::Schedule,
     undecided::{self, Waiting},
 };
-use minidlt_protocol::types::{Hash, Identity, Name};
+use minidlt_protocol::{
+    block::SharedTransaction,
+    types::{Hash, Identity, Name},
+};
 
 use super::{Network, delivery::Message};
 use crate::{
@@ -105,7 +108,7 @@ impl Network {
     /// whether it has got any.
     pub(super) fn fetch_undecided(&mut self, keeper: &Name) -> Result<bool> {
         let node = &self.nodes[keeper];
-        let mut lacking: Vec<_> = self.undecided_at(keeper).into_values().collect();
+        let mut lacking = self.list_undecided(keeper);
         lacking.retain(|transaction| node.bookkeeper.keeper.lacks(&transaction.id));
         if lacking.is_empty() {
             return Ok(false);
@@ -145,12 +148,11 @@ impl Network {
         Ok(undecided::keep(&local, &self.undecided_at(local.own()), contents)?)
     }
 
+    pub(super) fn list_undecided(&self, holder: &Name) -> Vec<SharedTransaction> {
+        undecided::list(&self.mempool, holder, &self.chain.registry, usize::MAX)
+    }
+
     fn undecided_at(&self, holder: &Name) -> Waiting {
-        let tenants = self.chain.registry.tenants(holder);
-        let held = self
-            .mempool
-            .undecided()
-            .filter(|transaction| tenants.contains_any(transaction.holders().unwrap_or_default()));
-        held.map(|transaction| (transaction.id, transaction.clone())).collect()
+        self.list_undecided(holder).into_iter().map(|one| (one.id, one)).collect()
     }
 }

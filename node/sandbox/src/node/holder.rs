@@ -1,6 +1,6 @@
 //! A node as a gateway and as a peer. A dishonest one keeps whatever it is given.
 
-use minidlt_config::{Endorse, Readers};
+use minidlt_config::Endorse;
 use minidlt_logic::{
     LocalNode, endorsing,
     intake::{Arrival, Checked, Gateway, Intake},
@@ -34,7 +34,7 @@ impl Node {
         }
 
         let intake = Intake { node, budget: &unlimited };
-        let gateway = Gateway { intake, me: &self.identity, readers: &Readers::Everybody, caller };
+        let gateway = Gateway { intake, me: &self.identity, readers: &self.readers, caller };
         Ok(gateway.admit(vec![arrival])?.into_iter().collect::<std::result::Result<_, _>>()?)
     }
 

@@ -11,8 +11,9 @@ mod view;
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use minidlt_config::Readers;
 use minidlt_logic::{
-    LocalNode,
+    LocalNode, access,
     custody::Search,
     proposals::{Follower, Inbox},
     stores::CheckCache,
@@ -40,6 +41,8 @@ pub struct Node {
     pub is_honest: bool,
     /// Whether it answers the requests of other nodes for contents.
     pub sends_contents: bool,
+    /// Whom its operator lets read private records.
+    pub readers: Readers,
     /// How often its disk was wiped or damaged.
     pub disk_faults: u32,
     pub vault: Vault,
@@ -60,6 +63,7 @@ impl Node {
             is_running: true,
             is_honest: true,
             sends_contents: true,
+            readers: Readers::Everybody,
             disk_faults: 0,
             vault,
             proposals: ProposalList::default(),
@@ -79,6 +83,10 @@ impl Node {
     pub(crate) fn inbox<'a>(&'a self, chain: &'a Chain, now: Timestamp) -> Inbox<'a> {
         let node = self.local(chain, now);
         Inbox { node, store: &self.proposals, me: &self.identity, network: &chain.network }
+    }
+
+    pub(crate) fn shows_private_to(&self, who: &Identity, chain: &Chain) -> bool {
+        access::check(who, &self.identity.organisation, &self.readers, &chain.registry).is_ok()
     }
 
     /// Damages one content on its disk.

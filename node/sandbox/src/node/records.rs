@@ -31,6 +31,12 @@ impl Node {
     }
 }
 
+impl Indexes<'_> {
+    fn gap(&self, id: Hash, record_type: &Name) -> Gap {
+        Gap::new(id, Some(record_type.clone()), self.contents.has_written_off(&id))
+    }
+}
+
 impl IndexStore for Indexes<'_> {
     fn contents(&self) -> &dyn Contents {
         &self.contents
@@ -38,6 +44,14 @@ impl IndexStore for Indexes<'_> {
 
     fn take_missed(&self) -> Option<Hash> {
         self.contents.missed.take()
+    }
+
+    fn gaps(&self, record_type: &Name) -> Vec<Gap> {
+        self.contents.awaited(record_type).into_iter().map(|id| self.gap(id, record_type)).collect()
+    }
+
+    fn lacks_held(&self, record_type: &Name) -> Result<bool> {
+        Ok(self.contents.lacks_held(record_type))
     }
 
     /// A page covers `limit` names, whether their records match or not.
@@ -99,9 +113,7 @@ impl IndexStore for Indexes<'_> {
         }
 
         let unnamed = usize::from(missing.contains(&None));
-        let gaps = missing.into_iter().flatten();
-        let gaps = gaps
-            .map(|id| Gap::new(id, Some(record_type.clone()), self.contents.has_written_off(&id)));
+        let gaps = missing.into_iter().flatten().map(|id| self.gap(id, record_type));
         Ok((page, view.private.map(|_| Misses { gaps: gaps.collect(), unnamed })))
     }
 

@@ -1,5 +1,4 @@
-//! A node's private contents, in maps. There are no files, so an attachment is here with its
-//! content. There are no quotas either.
+//! A node's private contents, in maps. There are no files, and no quotas.
 
 use std::{
     cell::RefCell,
@@ -25,6 +24,8 @@ pub struct Vault {
     own: Name,
     /// For all attachments of one content together.
     pub max_attached_bytes: u64,
+    /// Whether attachments arrive with their content. If not, they never do.
+    pub gets_attachments: bool,
     rows: RefCell<Rows>,
     pub(super) index: Index,
     pub(super) books: Books,
@@ -119,6 +120,7 @@ impl Vault {
         Self {
             own,
             max_attached_bytes: u64::MAX,
+            gets_attachments: true,
             rows: RefCell::default(),
             index: Index::default(),
             books: Books::default(),
@@ -204,6 +206,10 @@ impl VaultStore for Vault {
 
     fn holds(&self, id: &ContentId) -> Result<bool, VaultError> {
         Ok(self.content(id).is_some())
+    }
+
+    fn is_written_off(&self, record: &Hash, organisation: &Name) -> Result<bool, VaultError> {
+        Ok(self.is_written_off(record, organisation))
     }
 
     fn bulk_notes(&self) -> Option<Box<dyn VaultNotes + '_>> {
@@ -343,8 +349,10 @@ impl VaultStore for Vault {
         check_attachments(content, u64::MAX, self.max_attached_bytes)
     }
 
-    fn missing_attachments(&self, _: &ContentId) -> Result<Vec<String>, VaultError> {
-        Ok(Vec::new())
+    fn missing_attachments(&self, id: &ContentId) -> Result<Vec<String>, VaultError> {
+        let content = self.content(id).filter(|_| !self.gets_attachments);
+        let attachments = content.iter().flat_map(|content| &content.attachments);
+        Ok(attachments.map(|attachment| attachment.name.clone()).collect())
     }
 
     fn carry_attachments(

@@ -32,6 +32,12 @@ impl VaultView<'_> {
         awaited.map(|revision| revision.id.record).collect()
     }
 
+    pub(super) fn lacks_held(&self, record_type: &Name) -> bool {
+        let mut awaited = self.select(&self.vault.index.awaited, record_type);
+        awaited
+            .any(|revision| !revision.is_for_reader && !self.has_written_off(&revision.id.record))
+    }
+
     pub(super) fn has_written_off(&self, record: &Hash) -> bool {
         self.vault.is_written_off(record, self.organisation)
     }

@@ -8,7 +8,7 @@ use std::{
 };
 
 use minidlt_actors::{
-    custody::{Fetched, Refill},
+    custody::{Refill, Tally},
     store::reader::Reader,
 };
 use minidlt_client::{
@@ -182,12 +182,12 @@ impl<'a> PrivateBackup<'a> {
         let mut restorer = Restorer {
             refill,
             readers: &self.readers,
-            records: Fetched::default(),
+            records: Tally::default(),
             attachments: 0,
             damage: None,
         };
         self.readers.iter().try_for_each(|reader| restorer.take_files(reader))?;
-        let Fetched { kept, forged, expired } = restorer.records;
+        let Tally { kept, forged, expired } = restorer.records;
         writeln!(say::out(), "restored {}", amounts(kept, restorer.attachments))?;
         if expired > 0 {
             say::note(format_args!(
@@ -244,7 +244,7 @@ pub struct Extent {
 struct Restorer<'a> {
     refill: &'a Refill,
     readers: &'a [PrivateReader<'a>],
-    records: Fetched,
+    records: Tally,
     attachments: usize,
     /// The last file that was not restored.
     damage: Option<Failure>,

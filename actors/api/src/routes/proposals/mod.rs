@@ -8,7 +8,6 @@ mod view;
 use std::sync::Arc;
 
 use actix_web::{HttpMessage as _, HttpRequest, HttpResponse, web};
-use minidlt_logic::proposals::kind_of;
 use minidlt_protocol::{
     private::ContentId,
     proposals::{NotKept, NoteKind, SignedNote},
@@ -199,13 +198,4 @@ async fn check_not_submitted(state: &State, id: Hash) -> Result<(), Problem> {
         .ledger
         .locate(&id)?
         .map_or(Ok(()), |_| Err(Problem::refused(&Refusal::AlreadyCommitted)))
-}
-
-impl From<NotKept> for Problem {
-    fn from(reason: NotKept) -> Self {
-        match &reason {
-            NotKept::Refused(refusal) => Self::refused(refusal),
-            _ => Self::new(kind_of(&reason), reason.to_string()),
-        }
-    }
 }

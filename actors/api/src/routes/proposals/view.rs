@@ -1,18 +1,19 @@
 //! Shows proposals to one caller.
 
 use actix_web::web;
-use minidlt_logic::proposals::{ViewError, Viewer};
+use minidlt_logic::{
+    proposals::Viewer,
+    reads::{Reading, selection::may_have_private},
+};
 use minidlt_protocol::{
     private_keyed::HoldingsError,
     proposals::Proposal,
     types::{Hash, Identity},
 };
 use minidlt_services::private_records::Access;
-use minidlt_storage::fatal;
 
 use crate::{
     State,
-    routes::{records::selection::may_have_private, whole::Reading},
     server::{json::encode, problem::Problem},
 };
 
@@ -71,17 +72,5 @@ impl Reader {
             }
         }
         Ok(list)
-    }
-}
-
-impl From<ViewError> for Problem {
-    fn from(error: ViewError) -> Self {
-        match error {
-            ViewError::NotFound(detail) => Self::not_found(detail),
-            ViewError::Damaged(refusal) => Self::internal(refusal.to_string()),
-            ViewError::Ledger(error) => error.into(),
-            ViewError::Vault(error) => error.into(),
-            ViewError::Withdrawals(error) => fatal::stop(error),
-        }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use minidlt_logic::reads::{
-    Reader, Reading, cursor::Pages, records::ListRequest, selection::Selection,
+    Reader, Reading, cursor::Pages, record::Target, records::ListRequest, selection::Selection,
 };
 use minidlt_protocol::{advice::ViewedRecord, registry::Registry, types::Name};
 use minidlt_storage::index::{
@@ -16,10 +16,12 @@ use minidlt_wire::{
     limits::{DEFAULT_PAGE_LINKS, INDEX_WAIT, PAGE_LINKS, WALKED_RECORDS},
 };
 
-use super::Target;
 use crate::{
     State,
-    routes::{reader::with_reader, whole},
+    routes::{
+        reader::{with_reader, with_view},
+        whole,
+    },
     server::{
         auth::By,
         completeness,
@@ -61,8 +63,9 @@ pub async fn links(
     let completeness = completeness::of(&request);
     let LinksQuery { direction, depth, height, time, limit, after, holders, private } =
         query(request.query_string())?;
-    let target =
-        Target::new(&state, &caller.identity, path, holders.as_deref(), private.or(Some(true)))?;
+    let target = with_reader(&state, &caller.identity, |reader| {
+        Target::parse(reader, path.into_inner(), holders.as_deref(), private.or(Some(true)))
+    })?;
     let limit = page_limit(limit, DEFAULT_PAGE_LINKS, PAGE_LINKS)?;
     if depth == Some(0) {
         return Err(wrong("depth", "0", "from 1 on; leave it out for any depth").into());
@@ -81,9 +84,11 @@ pub async fn links(
         Directions::In => [links::Direction::In].into(),
         Directions::Both => [links::Direction::Out, links::Direction::In].into(),
     };
+
+    let user = caller.identity.clone();
     let read = move |state: &State| {
-        target.read(state, as_of.moment, |reader, view, contents| {
-            let found = target.find(reader, view, contents, (as_of.height, time.is_some()))?;
+        with_view(state, &user, &target.selection, as_of.moment, |reader, view, contents| {
+            let found = target.find(reader, view, (as_of.height, time.is_some()))?;
             let private = contents.map(|contents| PrivateSource::new(view, contents));
             let depth = depth.unwrap_or(u32::MAX);
             let asked = LinkQuery {

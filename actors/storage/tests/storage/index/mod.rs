@@ -12,6 +12,7 @@ use std::{
     sync::Arc,
 };
 
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
     transaction::{Body, Content, Operation, Transaction, open},

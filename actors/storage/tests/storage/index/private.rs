@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, fs, path::Path, sync::Arc, time::Duration};
 
+use minidlt_logic::stores::VaultStore as _;
 use minidlt_protocol::{
     genesis::Genesis,
     keyed::{Edit, Moment, RecordId},

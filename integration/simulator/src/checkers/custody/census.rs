@@ -66,6 +66,18 @@ impl<'a> Census<'a> {
             && self.site_of(member).is_some_and(|site| !self.has(position, site))
     }
 
+    /// Whether the node lacks an item that it has accepted for the member, and still waits for it.
+    pub fn is_loss(&self, position: usize, member: Org) -> bool {
+        self.lacks(position, member)
+            && !self.item(position).readers.contains(&member)
+            && !self.is_written_off(position, member)
+    }
+
+    /// Whether the member's node lacks anything.
+    pub fn has_losses(&self, member: Org) -> bool {
+        self.site_of(member).is_some_and(|site| !site.node.vault.lacking().is_empty())
+    }
+
     pub fn is_written_off(&self, position: usize, member: Org) -> bool {
         self.site_of(member).is_some_and(|site| {
             site.node.vault.is_written_off(&self.ids[position].record, &member.name())

@@ -1,6 +1,7 @@
 //! Promises 6, 7 and 8. They compare the model's inventory with the same census of the nodes'
 //! disks.
 
+mod answers;
 mod census;
 mod completeness;
 mod confidentiality;
@@ -8,7 +9,6 @@ mod durability;
 mod entitlement;
 mod forgeries;
 mod isolation;
-mod lists;
 mod proposals;
 mod purges;
 
@@ -16,7 +16,11 @@ use minidlt_protocol::private::ContentId;
 use minidlt_sandbox::{Error, Result};
 
 use self::{
-    census::Census, confidentiality::Confidentiality, durability::Durability, purges::PurgeConsent,
+    answers::{Answers, lists},
+    census::Census,
+    confidentiality::Confidentiality,
+    durability::Durability,
+    purges::PurgeConsent,
 };
 use crate::{
     history::{Action, CustodyAction, Request, Transaction},
@@ -33,6 +37,7 @@ pub struct CustodyCheckers {
     /// One for each item of the model.
     ids: Vec<ContentId>,
     actions: usize,
+    answers: Answers,
     durability: Durability,
     purges: PurgeConsent,
     confidentiality: Confidentiality,
@@ -79,15 +84,21 @@ impl CustodyCheckers {
             return forgeries::check(forgery, world, model).map(Vec::from_iter);
         }
         violations.extend(proposals::check(world, model)?);
-        if model.inventory.items.is_empty() {
-            return Ok(violations);
-        }
         for item in &model.inventory.items[self.ids.len()..] {
             self.ids.push(item.content_id()?);
             violations.extend(entitlement::check_extract(item, model));
         }
         self.actions += 1;
         let census = Census::new(world, model, &self.ids);
+        let is_loss =
+            matches!(action, Action::Custody(CustodyAction::Lose { .. }) | Action::LoseBooks(_));
+        if (is_loss && result.is_ok()) || self.actions.is_multiple_of(CENSUS_EVERY) {
+            violations.extend(self.answers.check(&census)?);
+        }
+        if model.inventory.items.is_empty() {
+            return Ok(violations);
+        }
+
         if let Action::Submit(transaction) = action
             && let Err(Error::Refusal(objection)) = result
         {

@@ -51,6 +51,9 @@ impl Trial<'_> {
             outsider.member(Role::Admin),
             draft.clone(),
         )?;
+        self.attempt(|trial| {
+            trial.show_as_excluded("a share", author.organisation, draft.clone())
+        })?;
         self.share_elsewhere(author, draft)
     }
 

@@ -10,7 +10,7 @@ use minidlt_sandbox::{Draft, Error, Result};
 use super::Trial;
 use crate::{
     history::{Request, Row, RowChange},
-    model::{Fields, Member, Org},
+    model::{Fields, Member, Org, Role},
     world::convert,
 };
 
@@ -72,6 +72,12 @@ impl Trial<'_> {
         let party = privacy.holders.iter().rev().find_map(|entry| entry.strip_prefix('/'));
         self.forge_claims(&edit)?;
         self.attempt(|trial| trial.exceed_limit(author, row))?;
+        self.attempt(|trial| trial.lose_attachment(&edit, row))?;
+        self.attempt(|trial| {
+            let clerk = author.organisation.member(Role::Submitter);
+            let draft = trial.prepare(clerk, row.clone().into())?.draft()?;
+            trial.show_as_excluded("an edit", author.organisation, draft)
+        })?;
         if let Some(row) = party.and_then(|party| with_field(row, party, "Nowhere")) {
             self.attempt(|trial| {
                 let forged = trial.prepare(author, row.into())?;
@@ -88,6 +94,11 @@ impl Trial<'_> {
                 && privacy.holders.iter().all(|entry| fields.party(entry) != Some(*member))
         });
         if matches!(edit.record.keyed, Some(PrivateEdit::Create { .. })) {
+            let mut pointers = privacy.holders.iter().filter_map(|entry| entry.strip_prefix('/'));
+            if let Some(parties) = pointers.next().zip(pointers.next()) {
+                self.attempt(|trial| trial.repeat_name_at_host(row, parties.into()))?;
+            }
+
             let rival = party
                 .zip(outsider)
                 .and_then(|(party, outsider)| with_field(row, party, outsider.as_str()));
@@ -151,6 +162,22 @@ impl Trial<'_> {
             .values_mut()
             .for_each(|node| node.vault.max_attached_bytes = bytes - 1);
         self.show("attachments beyond its limit", &edit)
+    }
+
+    /// Only the second row of a batch has an attachment, and that never arrives.
+    fn lose_attachment(&mut self, first: &Edit, row: &Row) -> Result<()> {
+        let mut row = row.clone();
+        let RowChange::Create(fields) = &mut row.change else { return Ok(()) };
+        row.record.key += "b";
+        fields.0.insert("id".into(), row.record.key.as_str().into());
+        let second = self.prepare(first.author, Request::Attach(row))?;
+
+        for node in self.world.network.nodes.values_mut() {
+            node.vault.gets_attachments = false;
+        }
+        let batch = Operation::revising(vec![], vec![first.record.clone(), second.record]);
+        let draft = Draft { contents: vec![first.content.clone(), second.content], ..batch.into() };
+        self.show_holders("a batch without its files", first.author, draft, &first.record.holders)
     }
 
     fn withhold_attachment(&mut self, author: Member, row: &Row) -> Result<()> {

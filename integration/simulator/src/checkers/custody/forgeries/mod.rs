@@ -7,13 +7,13 @@ mod races;
 
 use minidlt_logic::intake::Arrival;
 use minidlt_protocol::types::Name;
-use minidlt_sandbox::{Draft, Error, Result, Submission};
+use minidlt_sandbox::{Draft, Result, Submission};
 
 use crate::{
     history::CustodyAction,
-    model::{Member, Model},
+    model::{Member, Model, Org, Role},
     violation::{Promise, Violation},
-    world::{World, people_except},
+    world::{World, people_except, unless_refused},
 };
 
 pub fn check(action: &CustodyAction, world: &World, model: &Model) -> Result<Option<Violation>> {
@@ -98,6 +98,23 @@ impl Trial<'_> {
         Ok(())
     }
 
+    /// A refusal can tell what a record says, and a share gives it away. So the author's own node
+    /// must refuse both from a user who may not read private records.
+    fn show_as_excluded(&mut self, what: &str, author: Org, draft: Draft) -> Result<()> {
+        let clerk = author.member(Role::Submitter);
+        self.world.exclude_clerks()?;
+        let submission = self.sign(clerk, draft)?;
+
+        let network = &self.world.network;
+        let Some(node) = network.nodes.get(&author.name()).filter(|node| node.is_honest) else {
+            return Ok(());
+        };
+        let transaction = network.verify(&submission)?;
+        let arrival = Arrival { transaction, contents: submission.private_contents() };
+        let result = node.admit(&clerk.identity(), arrival, &network.chain, network.now);
+        self.require_refusal(result, format!("{author} takes {what} from one who may not read"))
+    }
+
     /// Commits it with the help of all peers, and returns its result.
     fn force(&mut self, author: Member, draft: Draft) -> Result<Result<()>> {
         let submission = self.sign(author, draft)?;
@@ -117,12 +134,5 @@ impl Trial<'_> {
     fn require_refusal(&mut self, result: Result<()>, otherwise: String) -> Result<()> {
         self.overlooked.extend(unless_refused(result)?.map(|()| otherwise));
         Ok(())
-    }
-}
-
-fn unless_refused<T>(result: Result<T>) -> Result<Option<T>> {
-    match result {
-        Err(Error::Refusal(_)) => Ok(None),
-        other => other.map(Some),
     }
 }

@@ -5,8 +5,8 @@ use minidlt_sandbox::{Error, Result};
 
 use super::{Trial, changes::purge, edits::Edit, unless_refused};
 use crate::{
-    history::{Request, Row},
-    model::RecordName,
+    history::{Request, Row, RowChange},
+    model::{Org, RecordName, Role},
 };
 
 impl Trial<'_> {
@@ -45,6 +45,30 @@ impl Trial<'_> {
             _ => {}
         }
         Ok(())
+    }
+
+    /// The shop uses a name twice, the second time with its host as the other party. Only the checks
+    /// that the host makes for the shop can find that.
+    pub(super) fn repeat_name_at_host(&mut self, row: &Row, parties: [&str; 2]) -> Result<()> {
+        let Some(&host) = self.model.hosts.get(&Org::Shop) else { return Ok(()) };
+        let other = if host == Org::Mill { Org::Farm } else { Org::Mill };
+        let author = Org::Shop.member(Role::Admin);
+
+        let mut row = row.clone();
+        row.record.owner = row.record.owner.and(Some(Org::Shop));
+        let mut deal_with = |party: Org| {
+            let mut row = row.clone();
+            if let RowChange::Create(fields) = &mut row.change {
+                *fields = fields.clone().with(parties[0], "Shop").with(parties[1], party.as_str());
+            }
+            self.prepare(author, row.into())
+        };
+        let first = deal_with(other)?;
+        let second = deal_with(host)?;
+
+        self.commit(author, first.draft()?)?;
+        let flaw = "a name that its member has used";
+        self.show_holders(flaw, author, second.draft()?, &[Org::Shop.name()])
     }
 
     /// A holder must not take what it has purged for missing, because the author would then try

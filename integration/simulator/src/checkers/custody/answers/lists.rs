@@ -6,14 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use minidlt_protocol::{
-    inventory::{Gaps, NAMED_GAPS},
-    types::Name,
-};
+use minidlt_protocol::inventory::{Gaps, NAMED_GAPS};
 use minidlt_sandbox::{Error, Result};
 use serde_json::Value;
 
-use super::census::Census;
+use super::super::census::Census;
 use crate::{
     model::{Org, Record},
     violation::{Promise::Completeness, Violation},
@@ -41,8 +38,7 @@ pub fn check(record_type: &str, member: Org, census: &Census<'_>) -> Result<Opti
         return Ok(None);
     }
 
-    let name: Name = convert(record_type)?;
-    let list = |query| census.world.network.list_records(&member.name(), &name, query);
+    let list = |query| census.world.read(member, &format!("/v1/records/{record_type}?{query}"));
     let (page, is_refused) = match list("cancelled=true") {
         Ok(page) => (page, false),
         Err(Error::Refusal(_)) => (list("cancelled=true&partial=true")?, true),
@@ -77,14 +73,7 @@ struct Listing<'a> {
 impl Listing<'_> {
     fn justifies_refusal(&self, record: &Record) -> bool {
         let revisions = self.census.model.inventory.revisions(record);
-        revisions.into_iter().any(|position| self.is_loss(position))
-    }
-
-    /// Whether the node lacks an item that it has accepted for the member, and still waits for it.
-    fn is_loss(&self, position: usize) -> bool {
-        self.census.lacks(position, self.member)
-            && !self.census.item(position).readers.contains(&self.member)
-            && !self.census.is_written_off(position, self.member)
+        revisions.into_iter().any(|position| self.census.is_loss(position, self.member))
     }
 
     /// Returns what is wrong with the way in which the answer treats one record.
@@ -116,7 +105,7 @@ impl Listing<'_> {
             let is_listed = self.rows().any(|row| row["private_id"] == id.as_str());
             return Ok((!is_listed).then_some("a list omits a private record"));
         }
-        if self.is_loss(last) && !self.is_refused {
+        if census.is_loss(last, member) && !self.is_refused {
             return Ok(Some("an incomplete list is not refused"));
         }
         Ok((!self.names(last)?).then_some("a list does not say what it lacks"))

@@ -1,0 +1,52 @@
+//! A condition on a reference finds the records that name its target, however they write the name.
+
+use minidlt_protocol::keyed::RecordId;
+use minidlt_sandbox::Result;
+use serde_json::Value;
+
+use super::super::census::Census;
+use crate::{
+    model::{Org, Record},
+    violation::{Promise::Completeness, Violation},
+    world::{convert, rows_of},
+};
+
+/// The key in its reference, without an owner.
+pub fn link_of(record: &Record) -> Option<&str> {
+    let key = record.current().content.text("/link")?.split('@').next()?;
+    key.chars().all(|letter| letter.is_ascii_alphanumeric()).then_some(key)
+}
+
+/// Asks for the key in this record's reference with two owners, and compares each answer with the
+/// whole list.
+pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
+    let Census { world, model, .. } = census;
+    let record_type = &record.name.record_type;
+    let references = &model.definitions.types[record_type].keyed.references;
+    let Some(key) = link_of(record) else { return Ok(None) };
+    if !references.contains_key("link") || census.has_losses(member) {
+        return Ok(None);
+    }
+
+    let list = format!("/v1/records/{record_type}?cancelled=true");
+    let all = world.read(member, &list)?;
+    for owner in [record.owner, member] {
+        let name = format!("{key}@{owner}");
+        let mut expected = Vec::new();
+        for row in rows_of(&all) {
+            let links: Vec<RecordId> = convert(&row["links"])?;
+            let written = &row["content"]["link"];
+            if *written == name || (written == key && links.iter().any(|id| id.name() == name)) {
+                expected.push(row.clone());
+            }
+        }
+
+        let found = world.read(member, &format!("{list}&where=link:eq:{name}"))?;
+        if rows_of(&found) != expected {
+            let detail =
+                format!("link:eq:{name} gives {found} instead of {}", Value::from(expected));
+            return Ok(Some(Completeness.violation("a condition finds other records", detail)));
+        }
+    }
+    Ok(None)
+}

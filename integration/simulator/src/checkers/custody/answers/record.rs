@@ -1,0 +1,63 @@
+//! A record and its history have the revisions that the member may read, and no others.
+
+use minidlt_sandbox::Result;
+use serde_json::Value;
+
+use super::{super::census::Census, path_of};
+use crate::{
+    coverage::{give_up, judge},
+    model::{Fields, Org, Record},
+    violation::{Promise::Completeness, Violation},
+    world::{convert, rows_of, unless_refused},
+};
+
+const CHECKER: &str = "one record";
+
+pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
+    let Census { world, model, .. } = census;
+    if model.namesakes(&record.name).count() > 1 {
+        give_up(CHECKER, "several records have the name");
+        return Ok(None);
+    }
+    judge(CHECKER);
+
+    // A public record has no items.
+    let items = model.inventory.revisions(record);
+    let mut readable = Vec::new();
+    let mut missing = Vec::new();
+    for (index, revision) in record.revisions.iter().enumerate() {
+        match items.get(index) {
+            Some(item) if !census.is_for(*item, member) => {}
+            Some(item) if census.lacks(*item, member) => missing.push((index + 1, *item)),
+            _ => readable.push((index + 1, revision.content.clone())),
+        }
+    }
+
+    let may_refuse = readable.is_empty() || record.is_purged() || census.has_losses(member);
+    let last_missing = missing.last().map(|(number, _)| number);
+    let current = readable.last().filter(|(number, _)| Some(number) > last_missing);
+    let is_whole = missing.iter().all(|(_, item)| !census.is_loss(*item, member));
+
+    // Each with its right answer. `None` if it must be refused.
+    let questions = [
+        ("?private=true", current.map(std::slice::from_ref)),
+        ("/history?private=true&limit=2", is_whole.then_some(&readable[..])),
+        ("/history?private=true&partial=true", Some(&readable[..])),
+    ];
+    for (question, expected) in questions {
+        let target = path_of(record) + question;
+        let answer = unless_refused(world.read(member, &target))?;
+        let found = answer.as_ref().map(revisions_in).transpose()?;
+
+        if found.as_deref() != expected && (found.is_some() || !may_refuse) {
+            let detail = format!("{target} gives {member} {found:?} instead of {expected:?}");
+            return Ok(Some(Completeness.violation("a record is answered wrongly", detail)));
+        }
+    }
+    Ok(None)
+}
+
+fn revisions_in(answer: &Value) -> Result<Vec<(usize, Fields)>> {
+    let revision = |row: &Value| Ok((convert(&row["revision"])?, convert(&row["content"])?));
+    rows_of(answer).iter().map(revision).collect()
+}

@@ -3,8 +3,7 @@
 use minidlt_logic::{
     LocalNode,
     custody::{Contents, Search, Tally, keep_archived},
-    stores::StoreError,
-    stores::VaultStore as _,
+    stores::{StoreError, VaultStore as _},
 };
 use minidlt_protocol::{
     private::ContentId,

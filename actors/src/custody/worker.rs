@@ -6,8 +6,7 @@ use std::sync::Arc;
 use minidlt_logic::{
     LocalNode,
     custody::{CommittedRecord, Search},
-    stores::VaultStore as _,
-    stores::{StoreError, VaultNotes as _},
+    stores::{StoreError, VaultNotes as _, VaultStore as _},
 };
 use minidlt_protocol::{
     block::Head,

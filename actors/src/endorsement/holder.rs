@@ -7,8 +7,7 @@ use actix::Recipient;
 use minidlt_logic::{
     LocalNode,
     intake::{Arrival, Checked, Intake, check_attached},
-    stores::VaultStore as _,
-    stores::{LedgerStore, StoreError},
+    stores::{LedgerStore, StoreError, VaultStore as _},
 };
 use minidlt_protocol::{
     block::SharedTransaction,

@@ -9,6 +9,7 @@ pub mod feature;
 pub mod generator;
 pub mod history;
 pub mod model;
+pub mod proofs;
 pub mod saved_chain;
 pub mod search;
 pub mod shrink;

@@ -42,7 +42,7 @@ pub struct Chain {
     /// The last few blocks. A node reads earlier ones from their bytes.
     pub(crate) recent: VecDeque<Arc<DecidedBlock>>,
     /// The first height of each set of validators that a block has determined.
-    pub(crate) validator_changes: Vec<Height>,
+    pub validator_changes: Vec<Height>,
 }
 
 pub struct CommittedBlock {
@@ -85,12 +85,6 @@ impl Chain {
         self.lineage = Lineage::shared(self.genesis.clone());
         self.network = self.lineage.network();
         Ok(())
-    }
-
-    /// The registry that a node reads from its state when it starts.
-    pub fn stored_registry(&self) -> Result<Arc<Registry>> {
-        let stored = state::registry(&self.state, self.head.state_version, self.genesis.consensus)?;
-        genesis::carry_on(&self.genesis, &self.head, stored.into()).map_err(Error::fault)
     }
 
     pub fn blocks_after(&self, height: Height) -> &[Arc<CommittedBlock>] {

@@ -22,9 +22,7 @@ mod ledger;
 pub mod meter;
 mod network;
 mod node;
-mod prover;
 mod state;
-mod statements;
 
 pub use self::{
     chain::{Chain, CommittedBlock},
@@ -34,6 +32,4 @@ pub use self::{
     keyring::Keyring,
     network::{Draft, Network, RowEdit, Submission},
     node::Node,
-    prover::Prover,
-    statements::StatementSource,
 };

@@ -4,7 +4,7 @@
 //! content. The gap is *written off* if the caller's organisation has accepted that loss.
 
 use actix_web::{HttpResponse, web};
-use minidlt_logic::{stores::VaultNotes as _, stores::VaultStore as _};
+use minidlt_logic::stores::{VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
     keyed::{Edit, Moment, keyed_type},
     private::{PrivateEdit, PrivateRecord},

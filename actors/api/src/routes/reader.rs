@@ -76,8 +76,9 @@ impl IndexStore for Indexes<'_> {
         self.contents.get()?.take_missed()
     }
 
-    fn gaps(&self, _: &Name) -> Vec<Gap> {
-        self.contents.get().map(IndexedContents::all_gaps).unwrap_or_default()
+    fn gaps(&self, record_type: &Name) -> Vec<Gap> {
+        let all = self.contents.get().into_iter().flat_map(IndexedContents::all_gaps);
+        all.filter(|gap| gap.record_type.as_ref() == Some(record_type)).collect()
     }
 
     fn lacks_held(&self, record_type: &Name) -> Result<bool> {

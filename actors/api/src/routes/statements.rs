@@ -10,7 +10,7 @@ use actix_web::{
     web::{self, Bytes},
 };
 use futures_util::stream;
-use minidlt_logic::reads::record::Target;
+use minidlt_logic::reads::{cursor::as_of, record::Target};
 use minidlt_logic::stores::BookStore as _;
 use minidlt_parse::names;
 use minidlt_protocol::{
@@ -106,7 +106,9 @@ pub async fn of_record(
 
     let who = caller.clone();
     respond(view, caller, &record_type, move |view| {
-        let (record, key) = with_reader(&view.node, &who, |reader| target.for_statement(reader))?;
+        let latest = as_of(&*view.node.api.ledger, Default::default())?;
+        let (record, key) =
+            with_reader(&view.node, &who, |reader| target.for_statement(reader, latest))?;
         let mut shown = Vec::new();
         if matches!(record, RecordName::Private { .. }) {
             view.access = Some(view.node.private.access(&who)?);

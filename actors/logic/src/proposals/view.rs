@@ -8,7 +8,7 @@ use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
     proposals::{Ending, NotKept, NoteKind, Outcome, Proposal, SignedNote},
     registry::MemberStatus,
-    transaction::{Operation, Readable, Transaction},
+    transaction::{Body, Operation, Readable, SignedTransaction, Transaction, open},
     types::{Hash, Identity},
 };
 use minidlt_wire::{Folder, NeededPolicy, Objection, ProblemKind, WaitingProposal, WholeProposal};
@@ -18,7 +18,6 @@ use super::{inbox::Inbox, refusal::refusal};
 use crate::{
     LocalNode,
     reads::{Error, Result},
-    stores::open_stored,
 };
 
 /// A list leaves out larger operations and contents, such as a thousand records.
@@ -83,7 +82,7 @@ impl Viewer<'_> {
         let transaction = proposal.transaction();
         let mut operation = None;
         if transaction.size() <= LISTED_BYTES {
-            let (_, body) = open_stored(&transaction.id, &transaction.bytes)?;
+            let (_, body) = decode(&proposal)?;
             operation = Some(body.operation);
         }
 
@@ -93,7 +92,7 @@ impl Viewer<'_> {
     }
 
     pub fn whole(&self, proposal: &Proposal) -> Result<WholeProposal<ShownOperation>> {
-        let (signed, body) = open_stored(&proposal.id(), &proposal.transaction().bytes)?;
+        let (signed, body) = decode(proposal)?;
         let draft = Draft { signed, body, id: proposal.id(), content: None, batch: vec![] };
 
         Ok(WholeProposal {
@@ -264,4 +263,9 @@ impl Viewer<'_> {
     fn is_void(&self, id: &Hash, shown: &Proposal) -> Result<bool> {
         Ok(!self.inbox.lacks_withdrawal(id, &shown.transaction().author)?)
     }
+}
+
+fn decode(proposal: &Proposal) -> Result<(SignedTransaction, Body)> {
+    open(proposal.transaction().bytes.as_slice())
+        .map_err(|refusal| Error::new(ProblemKind::Internal, refusal.to_string()))
 }

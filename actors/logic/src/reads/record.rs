@@ -10,10 +10,9 @@ use minidlt_protocol::{
     statement::RecordName,
     types::{Height, Name},
 };
-use minidlt_wire::{ProblemKind::NotReady, Record, RecordQuery};
+use minidlt_wire::{ProblemKind::NotReady, Record};
 
 use super::{
-    cursor::as_of,
     error::{Error, Result},
     index::{AsOf, View},
     parameters::{part, wrong},
@@ -43,18 +42,21 @@ impl Target {
         Ok(Self { record_type, name, selection })
     }
 
-    /// The record as it was at a moment.
-    pub fn get(&self, reader: &Reader<'_>, when: RecordQuery) -> Result<Record> {
-        let AsOf { moment, height } = as_of(reader.node.ledger, when)?;
+    /// The record as it was at a moment. `is_time` says whether the request gave that as a time.
+    pub fn get(&self, reader: &Reader<'_>, as_of: AsOf, is_time: bool) -> Result<Record> {
+        let AsOf { moment, height } = as_of;
         self.selection.read(reader, moment, |view| {
-            self.show(reader, view, self.find(reader, view, (height, when.time.is_some()))?)
+            self.show(reader, view, self.find(reader, view, (height, is_time))?)
         })
     }
 
     /// How a statement names the record, and the fields that hold its key. A purged record still
     /// has a history.
-    pub fn for_statement(&self, reader: &Reader<'_>) -> Result<(RecordName, Vec<String>)> {
-        let AsOf { moment, height } = as_of(reader.node.ledger, RecordQuery::default())?;
+    pub fn for_statement(
+        &self,
+        reader: &Reader<'_>,
+        AsOf { moment, height }: AsOf,
+    ) -> Result<(RecordName, Vec<String>)> {
         self.selection.read(reader, moment, |view| {
             let Some((id, held)) = self.identify(reader, view)? else {
                 return self.absent(reader, view, (height, false));
@@ -91,7 +93,7 @@ impl Target {
             Lookup::Missing => {}
         }
 
-        // The spelling is checked only now: an existing record may have a key from an earlier schema.
+        // This comes last, because an existing record may have a key from an earlier schema.
         check_spelling(key, rules, schema.content()).map_err(|why| wrong("key", name, why))?;
         if view.private.is_some() && reader.index.lacks_held(record_type)? {
             let lacking = self.lacking(reader, view);
@@ -142,8 +144,12 @@ impl Target {
     /// Returns the clause to append to "not found" if this node lacks private revisions. They are
     /// either still being fetched, or written off.
     fn lacking(&self, reader: &Reader<'_>, view: &View<'_>) -> String {
-        let all = view.private.iter().flat_map(|_| reader.index.gaps(&self.record_type));
-        let Gaps { missing, written_off, .. } = all.collect();
+        if view.private.is_none() {
+            return String::new();
+        }
+
+        let gaps = reader.index.gaps(&self.record_type);
+        let Gaps { missing, written_off, .. } = gaps.into_iter().collect();
         if missing > 0 {
             format!(
                 ", but it may be among the private revisions that this node is still getting \

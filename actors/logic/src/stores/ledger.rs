@@ -45,7 +45,7 @@ pub trait LedgerStore {
     }
 }
 
-/// Decodes a transaction that the node has accepted, so that a failure means damage.
+/// Decodes a committed transaction.
 pub fn open_stored(
     id: &Hash,
     bytes: &TransactionBytes,

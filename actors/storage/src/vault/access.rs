@@ -1,6 +1,6 @@
 //! Reads contents: for nodes that may have them, and for users who may see them.
 
-use minidlt_logic::{stores::VaultNotes as _, stores::VaultStore as _};
+use minidlt_logic::stores::{VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
     private::{ContentId, PrivateContent, PrivateRecord},
     types::{Hash, Name, Timestamp},

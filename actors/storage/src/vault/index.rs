@@ -27,7 +27,7 @@ use std::{
     time::Duration,
 };
 
-use minidlt_logic::{stores::VaultNotes as _, stores::VaultStore as _};
+use minidlt_logic::stores::{VaultNotes as _, VaultStore as _};
 use minidlt_protocol::{
     codec,
     contract::SharedReader,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use minidlt_logic::{stores::Note, stores::VaultStore as _};
+use minidlt_logic::stores::{Note, VaultStore as _};
 use minidlt_protocol::{private::private_id, transaction::Content};
 use serde_json::json;
 use tempfile::{TempDir, tempdir};

@@ -10,6 +10,7 @@ use minidlt_protocol::{
 use minidlt_simulator::{
     history::Transaction,
     model::{Org, Role},
+    proofs::Prover,
     simulation::Simulation,
 };
 use serde_json::{Value, json};
@@ -81,7 +82,7 @@ impl Market {
     fn prove(&self, finding: &Finding) -> Result<FindingProof, Unprovable> {
         let mut network = self.0.world.network.clone();
         network.commit_block(vec![], network.chain.registry.rules).unwrap();
-        network.prover().finding_proof(finding, network.node_of(&Org::Mill.name()).unwrap())
+        Prover::new(&network).finding_proof(finding, network.node_of(&Org::Mill.name()).unwrap())
     }
 }
 

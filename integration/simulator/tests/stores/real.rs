@@ -25,6 +25,7 @@ use minidlt_protocol::{
     types::{Hash, Height, Identity, Name, Timestamp},
 };
 use minidlt_sandbox::{Chain, Network};
+use minidlt_simulator::proofs::Prover;
 use minidlt_storage::{
     index::{self, Index, Indexer, PrivateIndexer, PrivateSource},
     ledger::{self, Writer, reader::Reader},
@@ -125,7 +126,7 @@ impl RealNode {
     pub fn commit(&mut self, network: &Network) -> Result {
         while self.ledger.head().height < network.chain.head.height {
             let head = self.ledger.head();
-            let block = network.prover().certified_block(head.height.next())?;
+            let block = Prover::new(network).certified_block(head.height.next())?;
             let registry = self.ledger.registry();
             let block = DecidedBlock::certified(block, &network.chain.network, &head, &registry)?;
             self.writer.commit(&block)?;
@@ -191,8 +192,9 @@ impl IndexStore for Indexes<'_> {
         self.contents.get()?.take_missed()
     }
 
-    fn gaps(&self, _: &Name) -> Vec<Gap> {
-        self.contents.get().map(IndexedContents::all_gaps).unwrap_or_default()
+    fn gaps(&self, record_type: &Name) -> Vec<Gap> {
+        let all = self.contents.get().into_iter().flat_map(IndexedContents::all_gaps);
+        all.filter(|gap| gap.record_type.as_ref() == Some(record_type)).collect()
     }
 
     fn lacks_held(&self, record_type: &Name) -> reads::Result<bool> {

@@ -7,6 +7,7 @@ use minidlt_protocol::{
     registry::Registry,
     state::{self, Entry, StateError, StateReader, Table, encode_row},
 };
+use minidlt_simulator::proofs::Prover;
 
 use super::*;
 
@@ -68,8 +69,8 @@ impl Example {
             .books_at("Regulator", |books| books.findings_in(&name("clearing"), &BookView::Whole));
         let finding = findings.expect("books").pop().expect("a finding");
         assert!(!finding.message.contains("-01-"), "{finding}");
-        let proof =
-            self.network.prover().finding_proof(&finding, &self.network.nodes[&name("Regulator")]);
+        let proof = Prover::new(&self.network)
+            .finding_proof(&finding, &self.network.nodes[&name("Regulator")]);
         proof.expect("a proof").verify(&self.network.chain.genesis).expect("valid").breach.code()
     }
 }

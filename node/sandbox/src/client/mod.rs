@@ -140,7 +140,7 @@ impl<'a> Client<'a> {
         let is_foreign = registry.host_of(other) != registry.host_of(&self.user.organisation);
         let is_permitted = only.is_none_or(|permitted| permitted.contains(other));
         if is_foreign && is_permitted && self.network.node_of(other).is_ok() {
-            Gateway::Foreign(other.clone())
+            Gateway::Of(other.clone())
         } else {
             Gateway::Own
         }

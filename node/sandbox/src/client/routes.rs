@@ -1,8 +1,10 @@
-//! The API routes that the client core and the simulator request. None waits: nothing arrives during a request.
+//! The API routes that the client core and the simulator request. None waits: nothing arrives
+//! during a request.
 
 use minidlt_logic::reads::{
     self, Reader, Reading,
     balances::BalanceRequest,
+    cursor::as_of,
     gaps::Attempt,
     history::HistoryRequest,
     parameters::{self, part, query},
@@ -73,7 +75,7 @@ pub(super) fn answer(
             let OneRecordQuery { height, time, holders, private } = query(&text)?;
             let path = (name.into(), key.into());
             let target = Target::parse(reader, path, holders.as_deref(), private)?;
-            target.get(reader, RecordQuery { height, time })
+            target.get(reader, as_of(chain, RecordQuery { height, time })?, time.is_some())
         })?),
         ["records", name, key, "history"] => encode(network.read(gateway, user, |reader| {
             let request = HistoryRequest::parse(reader, (name.into(), key.into()), &text)?;
@@ -99,7 +101,7 @@ pub(super) fn answer(
 impl Network {
     /// Answers a user's `GET` at the node that serves a member.
     pub fn get(&self, member: &Name, user: &Identity, target: &str) -> Result<Value> {
-        let text = answer(self, &Gateway::Foreign(member.clone()), user, target, None)?;
+        let text = answer(self, &Gateway::Of(member.clone()), user, target, None)?;
         serde_json::from_str(&text).map_err(Error::fault)
     }
 }

@@ -15,8 +15,8 @@ use crate::{error::Result, node::Node};
 pub(crate) enum Gateway {
     /// The node of the user's organisation, or of its host.
     Own,
-    /// The node of this other member. It shows the user nothing private.
-    Foreign(Name),
+    /// The node that serves this member.
+    Of(Name),
 }
 
 impl Network {
@@ -24,7 +24,7 @@ impl Network {
     pub(crate) fn node_at(&self, gateway: &Gateway, member: &Name) -> Result<&Node> {
         match gateway {
             Gateway::Own => self.node_of(member),
-            Gateway::Foreign(name) => self.node_of(name),
+            Gateway::Of(name) => self.node_of(name),
         }
     }
 

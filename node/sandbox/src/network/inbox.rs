@@ -211,7 +211,7 @@ impl Network {
             for complete in choose(&mut node.follower, &node.proposals) {
                 // Otherwise its refusal would hide that of a node which the author may use.
                 if complete.authorise(&self.chain.registry, Some(&node.identity)).is_ok() {
-                    chosen.push((Gateway::Foreign(node.identity.organisation.clone()), complete));
+                    chosen.push((Gateway::Of(node.identity.organisation.clone()), complete));
                 }
             }
         }

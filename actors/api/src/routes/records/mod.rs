@@ -6,7 +6,7 @@ pub mod proof;
 pub mod revisions;
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use minidlt_logic::reads::{history::HistoryRequest, record::Target};
+use minidlt_logic::reads::{cursor::as_of, history::HistoryRequest, record::Target};
 use minidlt_wire::{OneRecordQuery, RecordQuery};
 
 use super::{reader::with_reader, whole};
@@ -23,13 +23,15 @@ pub async fn get(
     path: web::Path<(String, String)>,
     Query(OneRecordQuery { height, time, holders, private }): Query<OneRecordQuery>,
 ) -> Result<HttpResponse, Problem> {
+    let target = with_reader(&state, &caller.identity, |reader| {
+        Target::parse(reader, path.into_inner(), holders.as_deref(), private)
+    })?;
+
     let node = state.clone();
     let user = caller.identity.clone();
     in_turn(&state.shown, &caller.identity, move || {
-        encode(&with_reader(&node, &user, |reader| {
-            let target = Target::parse(reader, path.into_inner(), holders.as_deref(), private)?;
-            target.get(reader, RecordQuery { height, time })
-        })?)
+        let as_of = as_of(&*node.api.ledger, RecordQuery { height, time })?;
+        encode(&with_reader(&node, &user, |reader| target.get(reader, as_of, time.is_some()))?)
     })
     .await
 }

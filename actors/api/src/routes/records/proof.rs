@@ -3,6 +3,7 @@
 use actix_web::{HttpResponse, http::header, web};
 use minidlt_logic::reads::{Reader, Result, record::Target, records::type_named};
 use minidlt_protocol::{
+    block::Head,
     keyed::{RecordId, split_name},
     private_keyed::Standing,
     record_proof::{MAX_PROVEN_OWNERS, ProveError, RecordProof},
@@ -36,8 +37,10 @@ pub async fn get(
     let node = state.clone();
     let user = caller.identity.clone();
     let made = made_in_turn(&state.pages, &caller.identity, move || {
+        // The reader's registry must not be older than the head.
+        let head = node.api.ledger.head();
         with_reader(&node, &user, |reader| {
-            Ok(prove(&target, reader, &*node.api.ledger, disclose.as_deref())?.to_text())
+            Ok(prove(&target, reader, &*node.api.ledger, &head, disclose.as_deref())?.to_text())
         })
     });
 
@@ -53,9 +56,9 @@ fn prove(
     target: &Target,
     reader: &Reader<'_>,
     ledger: &dyn Ledger,
+    head: &Head,
     disclose: Option<&str>,
 ) -> Result<RecordProof> {
-    let head = ledger.head();
     let certified = head.height.previous().ok_or_else(Problem::nothing_certified)?;
 
     target.selection.read(reader, ledger.moment(certified)?, |view| {
@@ -86,7 +89,7 @@ fn prove(
             None => candidates(target, reader)?,
         };
 
-        Ok(ledger.record_proof(&head, &ids)?.ok_or_else(Problem::nothing_certified)?)
+        Ok(ledger.record_proof(head, &ids)?.ok_or_else(Problem::nothing_certified)?)
     })
 }
 

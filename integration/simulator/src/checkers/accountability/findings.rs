@@ -12,6 +12,7 @@ use crate::{
     coverage::give_up,
     history::{Action, Request},
     model::{Entry, Model, Record},
+    proofs::Prover,
     violation::{Promise, Violation},
 };
 
@@ -158,7 +159,8 @@ fn is_listed_with_cause(auditor: &Auditor<'_>, report: &Report, entry: &Entry) -
 fn flaw_of_proof(finding: &Finding, auditor: &Auditor<'_>) -> Result<Option<String>> {
     let mut network = auditor.world.network.clone();
     network.commit_block(vec![], network.chain.registry.rules)?;
-    let text = match network.prover().finding_proof(finding, network.node_of(&auditor.node.name())?)
+    let text = match Prover::new(&network)
+        .finding_proof(finding, network.node_of(&auditor.node.name())?)
     {
         Ok(proof) => proof.to_text(),
         // It was purged or lost since.

@@ -1,5 +1,5 @@
-//! Promise 8: a node gives the model's answer, or an error. This reads single records, and `lists`
-//! reads whole types. Promise 1 compares the balances that are not blocked.
+//! Promise 8: a node gives the model's answer, or an error. This reads a node's stores, and
+//! `answers` its routes. Promise 1 compares the balances that are not blocked.
 
 use minidlt_protocol::{
     advice::{RecordView, ViewedRecord},

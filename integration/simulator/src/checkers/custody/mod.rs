@@ -149,6 +149,7 @@ impl CustodyCheckers {
             model.records.iter().filter(|record| record.tag.is_some()),
             &census,
         )?);
+        violations.extend(Answers::check_all(&census)?);
         violations.extend(lists::check_all(&census)?);
         violations.extend(completeness::check_books(&census)?);
         Ok(violations)

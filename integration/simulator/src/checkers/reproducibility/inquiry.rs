@@ -12,12 +12,13 @@ use minidlt_protocol::{
     tally,
     types::{Hash, Timestamp},
 };
-use minidlt_sandbox::{Error, Node, Prover, StatementSource};
+use minidlt_sandbox::{Error, Node};
 use serde_json::{Value, json};
 
 use super::proof::Proof;
 use crate::{
     model::{Account, Amount, Balance, Model, Org, Record, Revision},
+    proofs::{Prover, StatementSource},
     violation::{Promise::Reproducibility, Violation},
     world::{World, convert},
 };
@@ -78,7 +79,7 @@ impl<'a> Inquiry<'a> {
     }
 
     fn prover(&self) -> Prover<'a> {
-        self.world.network.prover()
+        Prover::new(&self.world.network)
     }
 
     /// The honest node of a member, if it is running.

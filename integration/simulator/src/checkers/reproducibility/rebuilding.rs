@@ -3,9 +3,10 @@
 use minidlt_protocol::{
     bookkeeping::{BookView, Bookkeeping},
     codec,
-    genesis::Genesis,
+    genesis::{self, Genesis},
     limits::MAX_FRAME_BYTES,
     private::ContentId,
+    state,
     types::Name,
 };
 use minidlt_sandbox::{Chain, Error, Node, Result};
@@ -13,6 +14,7 @@ use minidlt_sandbox::{Chain, Error, Node, Result};
 use crate::{
     checkers::conservation::read_book,
     model::{Account, ItemKind, Model, Org},
+    proofs::Prover,
     violation::{Promise::Reproducibility, Violation},
     world::{World, convert},
 };
@@ -21,7 +23,10 @@ use crate::{
 pub fn check_registry(world: &World) -> Result<Option<Violation>> {
     let chain = &world.network.chain;
     let detail = format!("after block {}", chain.head.height);
-    Ok((chain.stored_registry()? != chain.registry)
+    let stored = state::registry(&chain.state, chain.head.state_version, chain.genesis.consensus)?;
+    let stored =
+        genesis::carry_on(&chain.genesis, &chain.head, stored.into()).map_err(Error::fault)?;
+    Ok((stored != chain.registry)
         .then(|| Reproducibility.violation("a restart changes the registry", detail)))
 }
 
@@ -31,7 +36,8 @@ pub fn check_chain(world: &World) -> Result<Option<Violation>> {
     let mut rebuilt =
         convert::<Genesis>(&*live.genesis).and_then(Chain::new).map_err(Error::fault)?;
     for block in &live.blocks {
-        let bytes = codec::encode(&world.network.prover().certified_block(block.header.height)?);
+        let bytes =
+            codec::encode(&Prover::new(&world.network).certified_block(block.header.height)?);
         let received = codec::decode_canonical(&bytes, MAX_FRAME_BYTES).map_err(Error::fault)?;
         if let Err(error) = rebuilt.append_certified(received) {
             return Ok(Some(Reproducibility.violation("a new node refuses the chain", error)));

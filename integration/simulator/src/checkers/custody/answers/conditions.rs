@@ -17,7 +17,7 @@ pub fn link_of(record: &Record) -> Option<&str> {
     key.chars().all(|letter| letter.is_ascii_alphanumeric()).then_some(key)
 }
 
-/// Asks for the key in this record's reference with two owners, and compares each answer with the
+/// Asks for the key in this record's reference without an owner and with two, and compares each answer with the
 /// whole list.
 pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
     let Census { world, model, .. } = census;
@@ -30,13 +30,14 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
 
     let list = format!("/v1/records/{record_type}?cancelled=true");
     let all = world.read(member, &list)?;
-    for owner in [record.owner, member] {
-        let name = format!("{key}@{owner}");
+    for name in [key.into(), format!("{key}@{}", record.owner), format!("{key}@{member}")] {
         let mut expected = Vec::new();
         for row in rows_of(&all) {
             let links: Vec<RecordId> = convert(&row["links"])?;
-            let written = &row["content"]["link"];
-            if *written == name || (written == key && links.iter().any(|id| id.name() == name)) {
+            let written = row["content"]["link"].as_str().unwrap_or_default();
+            let is_linked = links.iter().any(|id| id.name() == name);
+            let is_of_any_owner = written.split_once('@').is_some_and(|(key, _)| key == name);
+            if written == name || (written == key && is_linked) || is_of_any_owner {
                 expected.push(row.clone());
             }
         }

@@ -6,6 +6,7 @@ mod balances;
 mod conditions;
 pub(super) mod lists;
 mod moments;
+mod parameters;
 mod record;
 
 use minidlt_sandbox::Result;
@@ -28,6 +29,7 @@ impl Answers {
         let mut members: Vec<_> = census.members().map(|(member, _)| member).collect();
         members.retain(|member| world.network.reader_of(&member.name()).is_some());
         let Some(&member) = self.choose(&members) else { return Ok(vec![]) };
+        let other = members[self.turn / 2 % members.len()];
 
         let mut violations = Vec::new();
         if let Some(list) = self.open_list.take() {
@@ -36,7 +38,7 @@ impl Answers {
 
         let mut public_list = None;
         for (name, book) in &model.definitions.books {
-            violations.extend(balances::check(name, member, census)?);
+            violations.extend(balances::check(name, member, other, census)?);
             if book.keeper.is_none() {
                 public_list = Some(format!("/v1/books/{name}/balances?zero=false"));
             } else {
@@ -50,7 +52,7 @@ impl Answers {
             for &member in &members {
                 violations.extend(record::check(record, member, census)?);
             }
-            violations.extend(access::check_record(record, member, census)?);
+            violations.extend(access::check_record(record, census)?);
 
             if record.tag.is_none() && (public_list.is_none() || self.turn.is_multiple_of(2)) {
                 public_list = Some(format!("/v1/records/{record_type}?private=false"));
@@ -61,7 +63,23 @@ impl Answers {
         }
 
         if let Some(target) = public_list {
+            let turn = self.turn + model.records.len();
+            violations.extend(parameters::check(&target, turn, member, world)?);
             self.open_list = Some(OpenList::begin(target, member, world)?);
+        }
+        Ok(violations)
+    }
+
+    /// Has each owner read its records. This does not depend on turns, so a history that fails here
+    /// can be shortened.
+    pub fn check_all(census: &Census<'_>) -> Result<Vec<Violation>> {
+        let mut violations = Vec::new();
+        for record in census.model.records.iter().filter(|record| has_plain_key(record)) {
+            if census.site_of(record.owner).is_some()
+                && census.world.network.reader_of(&record.owner.name()).is_some()
+            {
+                violations.extend(record::check(record, record.owner, census)?);
+            }
         }
         Ok(violations)
     }

@@ -15,7 +15,12 @@ const CHECKER: &str = "one record";
 
 pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
     let Census { world, model, .. } = census;
-    if model.namesakes(&record.name).count() > 1 {
+    let name = record.name.reference();
+    let has_name = |other: &&Record| {
+        other.name == record.name
+            || (other.name.record_type == record.name.record_type && other.name.key == name)
+    };
+    if model.records.iter().filter(has_name).count() > 1 {
         give_up(CHECKER, "several records have the name");
         return Ok(None);
     }
@@ -33,7 +38,9 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
         }
     }
 
-    let may_refuse = readable.is_empty() || record.is_purged() || census.has_losses(member);
+    // What others withhold from a reader must stop no read of another record.
+    let has_loss = (0..census.ids.len()).any(|item| census.is_loss(item, member));
+    let may_refuse = readable.is_empty() || !missing.is_empty() || record.is_purged() || has_loss;
     let last_missing = missing.last().map(|(number, _)| number);
     let current = readable.last().filter(|(number, _)| Some(number) > last_missing);
     let is_whole = missing.iter().all(|(_, item)| !census.is_loss(*item, member));

@@ -7,7 +7,7 @@ mod races;
 
 use minidlt_logic::intake::Arrival;
 use minidlt_protocol::types::Name;
-use minidlt_sandbox::{Draft, Result, Submission};
+use minidlt_sandbox::{Draft, Error, Network, Result, Submission};
 
 use crate::{
     history::CustodyAction,
@@ -102,16 +102,21 @@ impl Trial<'_> {
     /// must refuse both from a user who may not read private records.
     fn show_as_excluded(&mut self, what: &str, author: Org, draft: Draft) -> Result<()> {
         let clerk = author.member(Role::Submitter);
-        self.world.exclude_clerks()?;
         let submission = self.sign(clerk, draft)?;
 
-        let network = &self.world.network;
-        let Some(node) = network.nodes.get(&author.name()).filter(|node| node.is_honest) else {
-            return Ok(());
+        let transaction = self.world.network.verify(&submission)?;
+        let admit = |network: &Network| {
+            let node = network.nodes.get(&author.name()).filter(|node| node.is_honest);
+            let node = node.ok_or_else(|| Error::refusal("not-found", "it has no honest node"))?;
+            let contents = submission.private_contents();
+            let arrival = Arrival { transaction: transaction.clone(), contents };
+            node.admit(&clerk.identity(), arrival, &network.chain, network.now)
         };
-        let transaction = network.verify(&submission)?;
-        let arrival = Arrival { transaction, contents: submission.private_contents() };
-        let result = node.admit(&clerk.identity(), arrival, &network.chain, network.now);
+
+        // Nothing else may be wrong with it.
+        admit(&self.world.network)?;
+        self.world.exclude_clerks()?;
+        let result = admit(&self.world.network);
         self.require_refusal(result, format!("{author} takes {what} from one who may not read"))
     }
 

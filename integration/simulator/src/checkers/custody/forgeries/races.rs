@@ -47,8 +47,8 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// The shop uses a name twice, the second time with its host as the other party. Only the checks
-    /// that the host makes for the shop can find that.
+    /// The shop uses a name twice, the second time with its host as the other party. Only the
+    /// checks that the host makes for the shop can find that.
     pub(super) fn repeat_name_at_host(&mut self, row: &Row, parties: [&str; 2]) -> Result<()> {
         let Some(&host) = self.model.hosts.get(&Org::Shop) else { return Ok(()) };
         let other = if host == Org::Mill { Org::Farm } else { Org::Mill };

@@ -1,6 +1,9 @@
 //! Certificates, and the proofs that rest on them. Validators sign a block only when somebody asks
 //! for its certificate.
 
+mod statements;
+
+use minidlt_logic::stores::LedgerStore as _;
 use minidlt_protocol::{
     block::{Block, CertifiedBlock},
     bookkeeping::{Finding, FindingProof, FindingSource, Unprovable},
@@ -18,21 +21,21 @@ use minidlt_protocol::{
     validator_history::ValidatorSetChange,
     vote::{Certificate, CommitSignature},
 };
+use minidlt_sandbox::{Chain, CommittedBlock, Error, Keyring, Network, Node, Result};
 
-use crate::{
-    chain::{Chain, CommittedBlock},
-    error::{Error, Result},
-    keyring::Keyring,
-    node::Node,
-};
+pub use self::statements::StatementSource;
 
 #[derive(Clone, Copy)]
 pub struct Prover<'a> {
     pub chain: &'a Chain,
-    pub keyring: &'a Keyring,
+    keyring: &'a Keyring,
 }
 
-impl Prover<'_> {
+impl<'a> Prover<'a> {
+    pub fn new(network: &'a Network) -> Self {
+        Self { chain: &network.chain, keyring: &network.keyring }
+    }
+
     /// What a node that catches up receives.
     pub fn certified_block(&self, height: Height) -> Result<CertifiedBlock> {
         let CertifiedHeader { header, certificate, .. } = self.header(height)?;
@@ -59,12 +62,12 @@ impl Prover<'_> {
     pub fn receipt(&self, id: &Hash) -> Result<Receipt> {
         let unknown = || Error::refusal("not-found", format!("transaction {id} is not committed"));
         let result_of = |id: &Hash| Ok(self.chain.transaction(id).ok_or_else(unknown)?.1.clone());
-        let place = self.chain.state.transactions.get(id).ok_or_else(unknown)?;
+        let place = self.chain.locate(id)?.ok_or_else(unknown)?;
         let transactions =
             self.block(place.height)?.transactions.iter().map(|shared| Transaction::clone(shared));
         let parts = ReceiptParts::new(self, place.height, transactions.collect(), result_of)?;
         parts
-            .receipt(self, &self.chain.registry, place.position as usize, result_of(id)?)?
+            .receipt(self, &self.chain.registry, place.position, result_of(id)?)?
             .ok_or_else(unknown)
     }
 

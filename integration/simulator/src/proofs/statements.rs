@@ -10,12 +10,9 @@ use minidlt_protocol::{
     transaction::TransactionBytes,
     types::{Hash, Height, Name},
 };
+use minidlt_sandbox::{Error, Node, Result};
 
-use crate::{
-    error::{Error, Result},
-    node::Node,
-    prover::Prover,
-};
+use super::Prover;
 
 /// It discloses no fields of private records.
 pub struct StatementSource<'a> {
@@ -44,11 +41,6 @@ impl<'a> StatementSource<'a> {
 }
 
 impl Prover<'_> {
-    /// From this node's books. The last block must not have changed them.
-    pub fn private_balance(self, node: &Node, keeper: &Name, span: BalanceSpan) -> Result<Vec<u8>> {
-        self.private_balance_on(node, keeper, span, None)
-    }
-
     /// Writes the statement of a private balance from this node's books, optionally by value date.
     /// The last block must not have changed the books.
     pub fn private_balance_on(

@@ -287,7 +287,13 @@ fn check_parties(record: &Record, model: &Model) -> Option<Violation> {
         let mut signers = record.revisions.iter().map(|revision| &revision.origin.signers);
         signers.any(|signers| party.member(Role::Submitter).is_among(signers))
     };
-    parties.retain(|party| !earlier.contains(party) || was_given(party));
+    // A dishonest keeper can also accept a party whose accounts the record does not name.
+    let was_party = |party: &Org| {
+        let routes = transition.before.into_iter().flat_map(|before| record.moves(before));
+        let mut accounts = routes.flat_map(|(route, _)| [route.from, route.to]).flatten();
+        !model.has_dishonest_keeper(record) || accounts.any(|it| Org::of(&it) == Some(*party))
+    };
+    parties.retain(|party| !earlier.contains(party) || (was_given(party) && was_party(party)));
     let missing = parties
         .iter()
         .find(|party| model.is_member(**party) && !has_signed(party) && !is_carried(party))?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::command::{Command, SignedRevision};
 use crate::{
     history::Action,
-    model::{Amount, Route},
+    model::{Amount, Org, Route},
     violation::Violation,
 };
 
@@ -25,7 +25,8 @@ pub fn check(command: &Command, revision: &SignedRevision<'_>) -> Option<Violati
     }
 
     // An organisation loses nothing by what returns from one of its accounts to another.
-    let is_returned = |route: &Route| route.receiver() == own && route.consenting_payer() != own;
+    let payer = |route: &Route| route.from.as_deref().and_then(Org::of);
+    let is_returned = |route: &Route| route.receiver() == own && payer(route) != own;
     if changes.iter().any(|(route, change)| *change < 0 && is_returned(route)) {
         return revision.violation("a run over a filter returns a posted amount");
     }

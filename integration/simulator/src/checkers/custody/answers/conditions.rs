@@ -23,11 +23,12 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
     let Census { world, model, .. } = census;
     let record_type = &record.name.record_type;
     let references = &model.definitions.types[record_type].keyed.references;
-    let Some(key) = link_of(record) else { return Ok(None) };
-    if !references.contains_key("link") || census.has_losses(member) {
+    let Some((key, target)) = link_of(record).zip(references.get("link")) else { return Ok(None) };
+    if census.has_losses(member) {
         return Ok(None);
     }
 
+    let has_owners = !model.definitions.types[target].keyed.common;
     let list = format!("/v1/records/{record_type}?cancelled=true");
     let all = world.read(member, &list)?;
     for name in [key.into(), format!("{key}@{}", record.owner), format!("{key}@{member}")] {
@@ -36,7 +37,8 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
             let links: Vec<RecordId> = convert(&row["links"])?;
             let written = row["content"]["link"].as_str().unwrap_or_default();
             let is_linked = links.iter().any(|id| id.name() == name);
-            let is_of_any_owner = written.split_once('@').is_some_and(|(key, _)| key == name);
+            let is_of_any_owner =
+                has_owners && written.rsplit_once('@').is_some_and(|(key, _)| key == name);
             if written == name || (written == key && is_linked) || is_of_any_owner {
                 expected.push(row.clone());
             }

@@ -15,12 +15,7 @@ const CHECKER: &str = "one record";
 
 pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option<Violation>> {
     let Census { world, model, .. } = census;
-    let name = record.name.reference();
-    let has_name = |other: &&Record| {
-        other.name == record.name
-            || (other.name.record_type == record.name.record_type && other.name.key == name)
-    };
-    if model.records.iter().filter(has_name).count() > 1 {
+    if model.records.iter().filter(|other| may_be_taken_for(other, record)).count() > 1 {
         give_up(CHECKER, "several records have the name");
         return Ok(None);
     }
@@ -62,6 +57,15 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
         }
     }
     Ok(None)
+}
+
+/// A key can look like `KEY@OWNER`, and dishonest holders can change one.
+fn may_be_taken_for(other: &Record, record: &Record) -> bool {
+    let name = &record.name;
+    let mut keys = other.revisions.iter().filter_map(|revision| revision.content.text("/id"));
+    let is_alike =
+        |key: &str| key == name.reference() || (key == name.key && other.owner == record.owner);
+    other.name == *name || (other.name.record_type == name.record_type && keys.any(is_alike))
 }
 
 fn revisions_in(answer: &Value) -> Result<Vec<(usize, Fields)>> {

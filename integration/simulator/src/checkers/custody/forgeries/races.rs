@@ -65,6 +65,10 @@ impl Trial<'_> {
         };
         let first = deal_with(other)?;
         let second = deal_with(host)?;
+        if first.record.holders == second.record.holders {
+            // Both have the same tag, so the ledger refuses the second.
+            return Ok(());
+        }
 
         self.commit(author, first.draft()?)?;
         let flaw = "a name that its member has used";

@@ -37,8 +37,8 @@ pub fn check(record: &Record, member: Org, census: &Census<'_>) -> Result<Option
             let links: Vec<RecordId> = convert(&row["links"])?;
             let written = row["content"]["link"].as_str().unwrap_or_default();
             let is_linked = links.iter().any(|id| id.name() == name);
-            let is_of_any_owner =
-                has_owners && written.rsplit_once('@').is_some_and(|(key, _)| key == name);
+            let written_key = written.rsplit_once('@').map(|(key, _)| key);
+            let is_of_any_owner = has_owners && name == key && written_key == Some(key);
             if written == name || (written == key && is_linked) || is_of_any_owner {
                 expected.push(row.clone());
             }
